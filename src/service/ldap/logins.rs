@@ -60,7 +60,11 @@ impl LdapManager {
             let Ok(name) = Localpart::parse(name) else {
                 return Ok(None);
             };
-            if entry.is_none() && (!has_directory || user.is_some_and(|user| user.is_local())) {
+
+            // The directory is also asked about an unknown name and about an account without a
+            // password, since a login can create the one and adopt the other.
+            let is_local_account = user.is_some_and(|user| user.is_local());
+            if is_local_account || (entry.is_none() && !has_directory) {
                 return Ok(None);
             }
 
@@ -148,7 +152,10 @@ impl LdapManager {
                 let server = format!("bind of {name}");
                 return Ok(Err(DirectoryError::Server { server, error }));
             }
-            Ok(Attempt::NoEntry) => entry.map(|_| Verdict::Rejected),
+            // A directory user whose entry is gone must not fall back to the local check, which
+            // would accept the cached credentials.
+            Ok(Attempt::NoEntry) if entry.is_some() => Some(Verdict::Rejected),
+            Ok(Attempt::NoEntry) => None,
             Ok(Attempt::Denied(verdict)) => Some(verdict),
             Ok(Attempt::Accepted(found, peer)) => {
                 let caller = Caller::new("directory", peer, "LDAP");
@@ -241,7 +248,8 @@ impl LdapManager {
             return Ok(Attempt::NoEntry);
         };
 
-        match bind(&mut connection, &found.user.entry.dn, password).await {
+        let denial = bind(&mut connection, &found.user.entry.dn, password).await;
+        match denial {
             Ok(None) if found.user.entry.disabled => Ok(Attempt::Denied(Verdict::AccountDisabled)),
             Ok(None) => Ok(Attempt::Accepted(Box::new(found), connection.peer)),
             Ok(Some(denial)) => {
@@ -432,7 +440,7 @@ impl LdapManager {
     }
 }
 
-/// The account with this name and its directory entry. `None` for a local account.
+/// The account with this name and its directory entry. `None` unless it is a directory user.
 fn directory_user<'s>(state: &'s State, name: &Localpart) -> Option<(&'s User, &'s Entry)> {
     let user = state.users.get(name)?;
     Some((user, user.entry.as_deref()?))

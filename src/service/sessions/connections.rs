@@ -18,6 +18,8 @@ use super::SessionManager;
 use crate::backend::Request;
 use crate::{ServiceError, properties};
 
+/// The value of [`properties::CONFLICT_LIMIT`] with which a resource that is in use cannot be bound.
+const REFUSE_NEW_SESSION: i64 = -1;
 /// How long to wait for the node that hosts a replaced session to close it.
 const REPLACE_TIMEOUT: Duration = Duration::from_millis(500);
 /// How often to check whether it has been closed.
@@ -58,7 +60,7 @@ impl SessionManager {
         connection: &Connection,
     ) -> Result<u64, ServiceError> {
         let state = self.backend.local();
-        let keeps_old = properties::CONFLICT_LIMIT.get(&state) == -1;
+        let keeps_old = properties::CONFLICT_LIMIT.get(&state) == REFUSE_NEW_SESSION;
         if let Some(old) = state.sessions.get(&jid).filter(|_| !keeps_old) {
             self.replace_session(old).await;
         }

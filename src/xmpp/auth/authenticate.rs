@@ -99,9 +99,9 @@ impl Negotiation<'_> {
         loop {
             let reads_credentials = matches!(
                 action,
-                SaslAction::Credential { .. }
-                    | SaslAction::Password { .. }
-                    | SaslAction::Tokens { .. }
+                SaslAction::LookUpCredentials { .. }
+                    | SaslAction::VerifyPassword { .. }
+                    | SaslAction::LookUpTokens { .. }
             );
             let Some(next) = self.look_up(login, name, action).await else {
                 return;
@@ -155,7 +155,7 @@ impl Negotiation<'_> {
         let features = features_before_login(service, &offer);
         self.channel.send(&features).await?;
 
-        Ok(Login::new(service.domain().clone(), offer).from(header.from))
+        Ok(Login::new(service.domain().clone(), offer).with_header_from(header.from))
     }
 
     /// What this connection can offer to a client that has named the account `name`, or none.
@@ -177,7 +177,9 @@ impl Negotiation<'_> {
         if !service.local().rules().has_devices() {
             return offer;
         }
-        offer.with_sasl2(name.is_some(), service.devices.token_lifetime().is_some())
+        let names_account = name.is_some();
+        let has_tokens = service.devices.token_lifetime().is_some();
+        offer.with_sasl2(names_account, has_tokens)
     }
 
     /// Performs the lookup that the state machine requests. `None` if it requests none.
@@ -189,14 +191,14 @@ impl Negotiation<'_> {
     ) -> Option<SaslAction> {
         let auth = &self.server.service.auth;
         let next = match action {
-            SaslAction::Credential {
+            SaslAction::LookUpCredentials {
                 name: claimed,
                 hash,
             } => {
                 name.clone_from(claimed);
                 self.look_up_credentials(login, name, *hash).await
             }
-            SaslAction::Password {
+            SaslAction::VerifyPassword {
                 name: claimed,
                 password,
             } => {
@@ -204,23 +206,23 @@ impl Negotiation<'_> {
                 let password = std::mem::take(password);
                 self.verify_password(login, name, password).await
             }
-            SaslAction::Tokens {
+            SaslAction::LookUpTokens {
                 name: claimed,
                 device,
             } => {
                 name.clone_from(claimed);
                 self.look_up_tokens(login, name, *device).await
             }
-            SaslAction::Guest => match hearth_base::guests::new_name() {
+            SaslAction::NameGuest => match hearth_base::guests::new_name() {
                 Ok(name) => login.guest(name),
                 Err(_) => login.unavailable(),
             },
-            SaslAction::Locked(user) => login.locked(auth.is_locked(user)),
-            SaslAction::Salt(user) => match auth.upgrade_salt(user) {
+            SaslAction::CheckLockout(user) => login.locked(auth.is_locked(user)),
+            SaslAction::GenerateSalt(user) => match auth.upgrade_salt(user) {
                 Ok((salt, iterations)) => login.salt(salt, iterations),
                 Err(_) => login.unavailable(),
             },
-            SaslAction::Upgrade(upgrade) => {
+            SaslAction::StoreUpgrade(upgrade) => {
                 let HashUpgrade {
                     user,
                     weak,
@@ -311,7 +313,8 @@ impl Negotiation<'_> {
         }
     }
 
-    /// Counts the response if it is a failure. Only wrong credentials count towards the throttle.
+    /// Counts the response if it is a failure. Only `not-authorized` counts towards the throttle:
+    /// wrong credentials, or a channel binding that does not match.
     async fn record_failure(&self, response: &Element, name: &str) {
         if response.name() != "failure" {
             return;

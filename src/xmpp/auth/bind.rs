@@ -86,6 +86,7 @@ pub(crate) async fn open_session(
     options: SessionOptions,
 ) -> Result<BoundClient, ServiceError> {
     let server = negotiation.server;
+    // Registered first, so that every event about the session finds the client.
     let client = server.router.clients.add();
     let connection = Connection {
         stream: client.stream,

@@ -36,6 +36,7 @@ impl Negotiation<'_> {
         mut success: Element,
         mut request: InlineRequest,
     ) -> Result<PostAuthResult, StreamEnd> {
+        // The token becomes valid only when one of the steps below replicates the device's login.
         let token = self.new_token(&user, &mut request);
         success = success.with_children(token.map(|token| token_element(&token)));
         let device = request.device.take();
@@ -46,7 +47,7 @@ impl Negotiation<'_> {
                     let resumed = self.resume_inline(&user, success, device, client, received);
                     return Ok(resumed.await);
                 }
-                // The client gets a new session instead, and the success tells it why.
+                // The login still succeeds. The success reports that the resumption has failed.
                 Err(failed) => success.push(failed),
             }
         }

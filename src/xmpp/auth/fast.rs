@@ -103,13 +103,13 @@ impl Login {
             channel,
             signature: message[end + 1..].into(),
         };
-        self.step = SaslState::Token(proof, account);
-        Ok(SaslAction::Tokens { name, device })
+        self.step = SaslState::TokenLookup(proof, account);
+        Ok(SaslAction::LookUpTokens { name, device })
     }
 
     /// Supplies the device's tokens, with their secrets.
     pub(crate) fn tokens(&mut self, tokens: &[(Token, Secret)], now: Timestamp) -> SaslAction {
-        let SaslState::Token(proof, account) = std::mem::take(&mut self.step) else {
+        let SaslState::TokenLookup(proof, account) = std::mem::take(&mut self.step) else {
             return self.unavailable();
         };
         match self.check_tokens(&proof, account, tokens, now) {

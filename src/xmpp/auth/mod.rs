@@ -55,7 +55,7 @@ pub(crate) enum SaslAction {
     /// Send the element, and wait for the client.
     Send(Element),
     /// Look up the credential of the account `name`, and call [`Login::credential`].
-    Credential {
+    LookUpCredentials {
         /// The normalized username, or the raw name if it is not a valid one.
         name: String,
         /// The hash function of the credential.
@@ -63,28 +63,28 @@ pub(crate) enum SaslAction {
     },
     /// Verify the password, and call [`Login::password`]. This must take equally long for an
     /// unknown user.
-    Password {
-        /// As in `Credential`.
+    VerifyPassword {
+        /// As in `LookUpCredentials`.
         name: String,
         /// The password that the client sent.
         password: Secret,
     },
     /// Look up the FAST tokens of this device of the account `name`, and call [`Login::tokens`].
-    Tokens {
-        /// As in `Credential`.
+    LookUpTokens {
+        /// As in `LookUpCredentials`.
         name: String,
         device: Uuid,
     },
     /// Generate a name for a guest, and call [`Login::guest`].
-    Guest,
+    NameGuest,
     /// Check whether the account is locked, and call [`Login::locked`].
-    Locked(Localpart),
+    CheckLockout(Localpart),
     /// Generate a salt for new SCRAM credentials, and call [`Login::salt`].
-    Salt(Localpart),
+    GenerateSalt(Localpart),
     /// Store the upgraded SCRAM credentials, and call [`Login::upgraded`].
-    Upgrade(Box<HashUpgrade>),
+    StoreUpgrade(Box<HashUpgrade>),
     /// The client has authenticated as this user. Send the element and restart the stream. If there
-    /// is a [`InlineRequest`], the stream continues instead, and the request's results must be added to
+    /// is an [`InlineRequest`], the stream continues instead, and the request's results must be added to
     /// the element.
     Done(Localpart, Element),
     /// The client has failed too often. Send the element, and close the stream with the error.
@@ -111,20 +111,22 @@ pub(crate) struct Login {
 #[derive(Debug, Default)]
 enum SaslState {
     #[default]
-    Auth,
+    NewAttempt,
     /// The first message of a mechanism that the client chose without an initial response.
-    First(Mechanism),
-    Credential(ClientFirst, ClaimedAccount),
-    Proof(ScramExchange, ClaimedAccount),
-    Password(ClaimedAccount),
-    Token(fast::TokenProof, ClaimedAccount),
+    FirstMessage(Mechanism),
+    CredentialLookup(ClientFirst, ClaimedAccount),
+    ScramProof(ScramExchange, ClaimedAccount),
+    PasswordCheck(ClaimedAccount),
+    TokenLookup(fast::TokenProof, ClaimedAccount),
     /// The lockout check. Holds the mechanism's final data for the client, and the account's weak
     /// credential if the client is to be asked for a hash upgrade.
-    Locked(Localpart, Vec<u8>, Option<Credential>),
-    Task(scram_upgrade::PendingUpgrade),
-    Salt(scram_upgrade::PendingUpgrade),
-    Keys(scram_upgrade::PendingUpgrade, [u8; 16], u32),
-    Upgraded(Localpart),
+    LockoutCheck(Localpart, Vec<u8>, Option<Credential>),
+    /// The client's `<next/>`, which starts the hash upgrade that it was offered.
+    UpgradeConsent(scram_upgrade::PendingUpgrade),
+    UpgradeSalt(scram_upgrade::PendingUpgrade),
+    /// The client's password, hashed with this salt and iteration count.
+    SaltedPassword(scram_upgrade::PendingUpgrade, [u8; 16], u32),
+    UpgradeStored(Localpart),
 }
 
 /// The account that a client claims. `None` if the name is not a valid username.
@@ -141,13 +143,13 @@ impl Login {
             profile: Profile::Core,
             request: None,
             login_token: None,
-            step: SaslState::Auth,
+            step: SaslState::NewAttempt,
         }
     }
 
     /// Sets the account that the client named in its stream header.
     #[must_use]
-    pub(crate) fn from(self, from: Option<BareJid>) -> Self {
+    pub(crate) fn with_header_from(self, from: Option<BareJid>) -> Self {
         Self { from, ..self }
     }
 
@@ -157,7 +159,7 @@ impl Login {
         let profile = Profile::of(element);
 
         // A new attempt chooses between SASL and SASL2, and inherits nothing from a failed one.
-        if matches!(step, SaslState::Auth) {
+        if matches!(step, SaslState::NewAttempt) {
             self.profile = profile;
             self.request = None;
             self.login_token = None;
@@ -166,18 +168,20 @@ impl Login {
         let next = match (element.name(), step) {
             ("abort", _) => Err(SaslFailure::Aborted),
             _ if profile != self.profile => Err(SaslFailure::MalformedRequest),
-            ("auth", SaslState::Auth) if profile == Profile::Core => self.start_mechanism(element),
-            ("authenticate", SaslState::Auth) if profile == Profile::Extensible => {
+            ("auth", SaslState::NewAttempt) if profile == Profile::Core => {
+                self.start_mechanism(element)
+            }
+            ("authenticate", SaslState::NewAttempt) if profile == Profile::Extensible => {
                 self.start_sasl2(element)
             }
-            ("response", SaslState::First(mechanism)) => {
+            ("response", SaslState::FirstMessage(mechanism)) => {
                 self.receive_first_message(mechanism, element)
             }
-            ("response", SaslState::Proof(exchange, account)) => {
+            ("response", SaslState::ScramProof(exchange, account)) => {
                 self.verify_scram_proof(&exchange, account, element)
             }
-            ("next", SaslState::Task(weak)) => self.begin_task(weak, element),
-            ("task-data", SaslState::Keys(weak, salt, iterations)) => {
+            ("next", SaslState::UpgradeConsent(weak)) => self.begin_task(weak, element),
+            ("task-data", SaslState::SaltedPassword(weak, salt, iterations)) => {
                 self.receive_salted_password(weak, (salt, iterations), element)
             }
             _ => Err(SaslFailure::MalformedRequest),
@@ -191,22 +195,22 @@ impl Login {
         credentials: ScramCredentials,
         nonce: [u8; 18],
     ) -> SaslAction {
-        let SaslState::Credential(first, account) = std::mem::take(&mut self.step) else {
+        let SaslState::CredentialLookup(first, account) = std::mem::take(&mut self.step) else {
             return self.unavailable();
         };
         let (exchange, challenge) =
             ScramExchange::begin(first, credentials, &STANDARD.encode(nonce));
-        self.step = SaslState::Proof(exchange, account);
+        self.step = SaslState::ScramProof(exchange, account);
         SaslAction::Send(self.profile.challenge(&challenge))
     }
 
     /// Supplies the result of the password check.
     pub(crate) fn password(&mut self, is_correct: bool) -> SaslAction {
         match std::mem::take(&mut self.step) {
-            SaslState::Password(Some(user)) if is_correct => {
+            SaslState::PasswordCheck(Some(user)) if is_correct => {
                 self.authenticated(user, Vec::new(), None)
             }
-            SaslState::Password(_) => self.fail(SaslFailure::NotAuthorized),
+            SaslState::PasswordCheck(_) => self.fail(SaslFailure::NotAuthorized),
             _ => self.unavailable(),
         }
     }
@@ -214,9 +218,11 @@ impl Login {
     /// Supplies the result of the lockout check. Only an authenticated user learns of a lockout.
     pub(crate) fn locked(&mut self, is_locked: bool) -> SaslAction {
         match std::mem::take(&mut self.step) {
-            SaslState::Locked(..) if is_locked => self.fail(SaslFailure::AccountDisabled),
-            SaslState::Locked(user, data, Some(weak)) => self.request_upgrade(user, &data, weak),
-            SaslState::Locked(user, data, None) => {
+            SaslState::LockoutCheck(..) if is_locked => self.fail(SaslFailure::AccountDisabled),
+            SaslState::LockoutCheck(user, data, Some(weak)) => {
+                self.request_upgrade(user, &data, weak)
+            }
+            SaslState::LockoutCheck(user, data, None) => {
                 SaslAction::Done(user, self.profile.success(&data))
             }
             _ => self.unavailable(),
@@ -256,13 +262,13 @@ impl Login {
             && self.offer.has_guests
             && self.profile == Profile::Core
         {
-            return Ok(SaslAction::Guest);
+            return Ok(SaslAction::NameGuest);
         }
 
         let mechanism = mechanism.and_then(|name| self.offer.mechanism(name));
         let mechanism = mechanism.ok_or(SaslFailure::InvalidMechanism)?;
         let Some(first) = self.profile.initial_response(element) else {
-            self.step = SaslState::First(mechanism);
+            self.step = SaslState::FirstMessage(mechanism);
             return Ok(SaslAction::Send(self.profile.challenge("")));
         };
         self.receive_first_message(mechanism, first)
@@ -280,13 +286,15 @@ impl Login {
             .filter(|binding| self.offer.supports_token(*binding));
         self.request = Some(Box::new(request));
 
-        let name = element.attr("mechanism").unwrap_or_default();
+        let mechanism = element.attr("mechanism").unwrap_or_default();
         if let Some(first) = self.profile.initial_response(element) {
             let message = self.profile.payload(first)?;
-            if let Some(next) = self.start_fast(name, &message) {
+            if let Some(next) = self.start_fast(mechanism, &message) {
                 return next;
             }
         }
+
+        // Every mechanism but FAST starts as it does in SASL.
         self.start_mechanism(element)
     }
 
@@ -313,16 +321,16 @@ impl Login {
         first.channel.extend(binding_data);
 
         let (account, name) = self.account(&first.name, first.authzid.as_deref())?;
-        self.step = SaslState::Credential(first, account);
-        Ok(SaslAction::Credential { name, hash })
+        self.step = SaslState::CredentialLookup(first, account);
+        Ok(SaslAction::LookUpCredentials { name, hash })
     }
 
     fn start_plain(&mut self, message: &str) -> Result<SaslAction, SaslFailure> {
         let [authzid, name, password] = plain::parse(message)?;
         let authzid = Some(authzid).filter(|authzid| !authzid.is_empty());
         let (account, name) = self.account(name, authzid)?;
-        self.step = SaslState::Password(account);
-        Ok(SaslAction::Password {
+        self.step = SaslState::PasswordCheck(account);
+        Ok(SaslAction::VerifyPassword {
             name,
             password: Secret::new(password),
         })
@@ -387,8 +395,8 @@ impl Login {
         data: Vec<u8>,
         weak: Option<Credential>,
     ) -> SaslAction {
-        self.step = SaslState::Locked(user.clone(), data, weak);
-        SaslAction::Locked(user)
+        self.step = SaslState::LockoutCheck(user.clone(), data, weak);
+        SaslAction::CheckLockout(user)
     }
 
     /// Fails the current attempt.

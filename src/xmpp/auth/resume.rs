@@ -40,7 +40,7 @@ impl Negotiation<'_> {
     ) -> Result<ResumeLookup, StreamError> {
         let id = request.attr("previd").and_then(ResumptionId::parse);
         let received = request.attr("h").and_then(|count| count.parse().ok());
-        let (Some(id), Some(received)) = (id, received) else {
+        let Some((id, received)) = id.zip(received) else {
             return Ok(Err(failed("item-not-found")));
         };
 
@@ -48,6 +48,7 @@ impl Negotiation<'_> {
         // The session may move during the lookup.
         for _ in 0..LOOKUP_ATTEMPTS {
             let state = service.read().await.map_err(|_| no_quorum_error())?;
+            // The id is not a secret, so only the authenticated user's own sessions are searched.
             let mut sessions = state.sessions.of(user);
             let Some(session) = sessions.find(|session| session.serial == id.serial) else {
                 break;
@@ -82,13 +83,17 @@ impl Negotiation<'_> {
             return;
         };
 
+        // Its node is asked first, because only that node knows what the client has acknowledged.
         service.sessions.replace_session(session).await;
+
+        // This has no effect if that node has closed the session.
         let last = Activity {
             jid: session.jid.clone(),
             serial,
             active: session.active,
             confirmed: 0,
         };
-        service.sessions.close_session(last, false).await;
+        let is_replaced = false;
+        service.sessions.close_session(last, is_replaced).await;
     }
 }

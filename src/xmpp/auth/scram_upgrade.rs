@@ -41,7 +41,7 @@ impl Login {
     ) -> SaslAction {
         let task = Element::new("task", ns::SASL2).with_text(TASK);
         let tasks = Element::new("tasks", ns::SASL2).with_child(task);
-        self.step = SaslState::Task(PendingUpgrade { user, credential });
+        self.step = SaslState::UpgradeConsent(PendingUpgrade { user, credential });
         SaslAction::Send(sasl::with_data("continue", data).with_child(tasks))
     }
 
@@ -53,20 +53,20 @@ impl Login {
         if next.attr("task") != Some(TASK) {
             return Err(SaslFailure::MalformedRequest);
         }
-        let action = SaslAction::Salt(weak.user.clone());
-        self.step = SaslState::Salt(weak);
+        let action = SaslAction::GenerateSalt(weak.user.clone());
+        self.step = SaslState::UpgradeSalt(weak);
         Ok(action)
     }
 
     /// Supplies a random salt and the iteration count for the new credentials.
     pub(crate) fn salt(&mut self, salt: [u8; 16], iterations: u32) -> SaslAction {
-        let SaslState::Salt(weak) = std::mem::take(&mut self.step) else {
+        let SaslState::UpgradeSalt(weak) = std::mem::take(&mut self.step) else {
             return self.unavailable();
         };
         let data = Element::new("salt", ns::SCRAM_UPGRADE)
             .with_attr("iterations", iterations.to_string())
             .with_text(STANDARD.encode(salt));
-        self.step = SaslState::Keys(weak, salt, iterations);
+        self.step = SaslState::SaltedPassword(weak, salt, iterations);
         SaslAction::Send(Element::new("task-data", ns::SASL2).with_child(data))
     }
 
@@ -84,8 +84,8 @@ impl Login {
             return Err(SaslFailure::MalformedRequest);
         }
 
-        self.step = SaslState::Upgraded(user.clone());
-        Ok(SaslAction::Upgrade(Box::new(HashUpgrade {
+        self.step = SaslState::UpgradeStored(user.clone());
+        Ok(SaslAction::StoreUpgrade(Box::new(HashUpgrade {
             user,
             weak: credential,
             upgraded: Credential::from_salted_password(
@@ -100,7 +100,9 @@ impl Login {
     /// Completes the login, whether or not the new credentials could be stored.
     pub(crate) fn upgraded(&mut self) -> SaslAction {
         match std::mem::take(&mut self.step) {
-            SaslState::Upgraded(user) => SaslAction::Done(user, sasl::with_data("success", &[])),
+            SaslState::UpgradeStored(user) => {
+                SaslAction::Done(user, sasl::with_data("success", &[]))
+            }
             _ => self.unavailable(),
         }
     }

@@ -33,6 +33,7 @@ pub struct Connection {
     pub address: IpAddr,
     pub is_secure: bool,
     pub _permit: ConnectionPermit,
+    /// Counts the connection in the sessions metric until it is dropped.
     pub _counted: SessionGaugeGuard,
 }
 

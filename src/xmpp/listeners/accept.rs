@@ -253,7 +253,7 @@ async fn negotiate(
 }
 
 /// Who has connected, according to the PROXY protocol header of a trusted proxy. `None` if the
-/// connection must be closed.
+/// connection must be closed. The header of any other peer is read too, and then ignored.
 async fn source_address(
     socket: &mut TcpStream,
     peer: IpAddr,
@@ -262,13 +262,13 @@ async fn source_address(
     stopped: impl Future<Output = ()>,
 ) -> Option<IpAddr> {
     let header = timeout(FIRST_BYTE_TIMEOUT, proxy_protocol::read(socket));
-    let source = tokio::select! {
+    let claimed_address = tokio::select! {
         biased;
         () = stopped => None,
         header = header => match header {
-            Ok(Ok(source)) => source,
-            Ok(Err(_)) => return None,
-            Err(_) => None,
+            Ok(Ok(address)) => address,
+            Ok(Err(_invalid_or_disconnected)) => return None,
+            Err(_timed_out) => None,
         }
     };
 
@@ -277,7 +277,7 @@ async fn source_address(
         return Some(peer);
     }
 
-    let address = source.unwrap_or(peer);
+    let address = claimed_address.unwrap_or(peer);
     if !pre_auth.set_address(address) {
         record_rejection(address);
         return None;

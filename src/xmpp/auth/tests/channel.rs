@@ -46,7 +46,7 @@ fn offered_mechanisms_depend_on_the_account_and_the_connection() {
 fn login_with_binding(mechanism: &str, header: &str, data: &[u8]) -> SaslAction {
     let (mut login, bare) = (bound(), "n=ann,r=abc");
     let next = login.receive(&auth(mechanism, &format!("{header}{bare}")));
-    let SaslAction::Credential { hash, .. } = next else {
+    let SaslAction::LookUpCredentials { hash, .. } = next else {
         return next;
     };
     let challenge = reply_text(&login.credential(credential(hash).into(), [9; 18]));
@@ -76,7 +76,7 @@ fn a_login_is_bound_to_its_connection() {
     ] {
         let next = login_with_binding(mechanism, header, data);
         assert!(
-            matches!(next, SaslAction::Locked(_)),
+            matches!(next, SaslAction::CheckLockout(_)),
             "{mechanism} {next:?}"
         );
     }

@@ -43,7 +43,7 @@ fn scram(login: &mut Login, more: Option<Element>) -> SaslAction {
     let first = authenticate("SCRAM-SHA-1", format!("n,,{bare}")).with_children(more);
     assert!(matches!(
         login.receive(&first),
-        SaslAction::Credential { .. }
+        SaslAction::LookUpCredentials { .. }
     ));
     let challenge = sent(login.credential(credential(hash).into(), [9; 18]));
     assert!(challenge.is("challenge", ns::SASL2));
@@ -51,7 +51,7 @@ fn scram(login: &mut Login, more: Option<Element>) -> SaslAction {
     let last = last("n,,", &challenge);
     let proof = STANDARD.encode(prove(hash, "pencil", bare, &challenge, &last));
     let next = login.receive(&Element::new("response", ns::SASL2).with_text(proof));
-    assert!(matches!(next, SaslAction::Locked(_)), "{next:?}");
+    assert!(matches!(next, SaslAction::CheckLockout(_)), "{next:?}");
     login.locked(false)
 }
 
@@ -100,7 +100,7 @@ fn inline_requests_are_validated_before_authentication() {
     }
     assert!(matches!(
         with(tag("Gajim".into())),
-        SaslAction::Password { .. }
+        SaslAction::VerifyPassword { .. }
     ));
     let agent = Element::new("user-agent", ns::SASL2).with_attr("id", "my phone");
     let named = Element::new("authenticate", ns::SASL2).with_attr("mechanism", "PLAIN");
@@ -115,11 +115,13 @@ fn the_authzid_must_match_the_stream_header() {
     let named = |name: &str| {
         let from = BareJid::parse(name).ok();
         let message = "ann@example.org\0ann\0pencil";
-        login().from(from).receive(&authenticate("PLAIN", message))
+        login()
+            .with_header_from(from)
+            .receive(&authenticate("PLAIN", message))
     };
     assert!(matches!(
         named("ann@example.org"),
-        SaslAction::Password { .. }
+        SaslAction::VerifyPassword { .. }
     ));
     assert_eq!(failure(&named("bob@example.org")), "invalid-authzid");
 }
@@ -133,14 +135,14 @@ fn a_client_upgrades_a_weak_hash() {
     assert!(continuation.is("continue", ns::SASL2));
     assert!(continuation.child("additional-data", ns::SASL2).is_some());
     let next = Element::new("next", ns::SASL2).with_attr("task", "UPGR-SCRAM-SHA-256");
-    assert!(matches!(login.receive(&next), SaslAction::Salt(_)));
+    assert!(matches!(login.receive(&next), SaslAction::GenerateSalt(_)));
     let salt = sent(login.salt([2; 16], DEFAULT_ITERATIONS));
     let salt = salt.child("salt", ns::SCRAM_UPGRADE).unwrap();
     assert_eq!(salt.attr("iterations"), Some("4096"));
     let salted = salted(ScramHash::Sha256, "pencil", &[2; 16], DEFAULT_ITERATIONS);
     let hash = Element::new("hash", ns::SCRAM_UPGRADE).with_text(STANDARD.encode(salted));
     let data = Element::new("task-data", ns::SASL2).with_child(hash);
-    let SaslAction::Upgrade(keys) = login.receive(&data) else {
+    let SaslAction::StoreUpgrade(keys) = login.receive(&data) else {
         panic!()
     };
     assert_eq!(keys.weak, credential(ScramHash::Sha1));

@@ -119,7 +119,7 @@ fn scram(
     let bare = format!("n={name},r=abc,x=ignored");
     let next = login.receive(&auth(mechanism, &format!("{header}{bare}")));
     assert!(
-        matches!(&next, SaslAction::Credential { hash: requested, .. } if *requested == hash),
+        matches!(&next, SaslAction::LookUpCredentials { hash: requested, .. } if *requested == hash),
         "{next:?}"
     );
     let challenge = reply_text(&login.credential(stored.into(), [9; 18]));
@@ -179,7 +179,7 @@ fn scram_logs_in() {
             let mut login = login();
             let next = scram(&mut login, credential(hash), "pencil", header, "Ann");
             assert!(
-                matches!(&next, SaslAction::Locked(user) if user.as_str() == "ann"),
+                matches!(&next, SaslAction::CheckLockout(user) if user.as_str() == "ann"),
                 "{next:?}"
             );
             let SaslAction::Done(user, success) = login.locked(false) else {
@@ -200,11 +200,11 @@ fn plain_logs_in() {
     ] {
         let mut login = login();
         let next = login.receive(&auth("PLAIN", message));
-        let SaslAction::Password { name, password } = next else {
+        let SaslAction::VerifyPassword { name, password } = next else {
             panic!("{next:?}")
         };
         assert_eq!((name.as_str(), password.expose()), ("ann", "pencil"));
-        assert!(matches!(login.password(true), SaslAction::Locked(_)));
+        assert!(matches!(login.password(true), SaslAction::CheckLockout(_)));
         assert!(matches!(login.locked(false), SaslAction::Done(user, _) if user.as_str() == "ann"));
     }
 }
@@ -222,7 +222,7 @@ fn the_initial_response_is_optional() {
     );
     assert!(matches!(
         login.receive(&response("\0ann\0pencil")),
-        SaslAction::Password { .. }
+        SaslAction::VerifyPassword { .. }
     ));
 }
 
@@ -247,7 +247,7 @@ fn an_unknown_user_looks_like_a_wrong_password() {
         let mut login = login();
         assert!(matches!(
             login.receive(&auth("PLAIN", message)),
-            SaslAction::Password { .. }
+            SaslAction::VerifyPassword { .. }
         ));
         assert_eq!(reply_text(&login.password(false)), "not-authorized");
     }
@@ -332,10 +332,10 @@ fn tampered(before: impl Fn(&str) -> String, after: impl Fn(&str) -> String) -> 
 #[test]
 fn the_gs2_header_and_nonce_must_be_repeated() {
     let same = str::to_owned;
-    assert!(matches!(tampered(same, same), SaslAction::Locked(_)));
+    assert!(matches!(tampered(same, same), SaslAction::CheckLockout(_)));
     assert!(matches!(
         tampered(|last| format!("{last},x=ignored"), same),
-        SaslAction::Locked(_)
+        SaslAction::CheckLockout(_)
     ));
     // The first message had the flag `n` and the final one has `y`, which indicates a man in the
     // middle.
@@ -480,7 +480,7 @@ fn a_login_can_be_aborted_and_restarted() {
         "n,,",
         "ann",
     );
-    assert!(matches!(next, SaslAction::Locked(_)));
+    assert!(matches!(next, SaslAction::CheckLockout(_)));
     // An unrequested lookup result does not authenticate the client.
     assert_eq!(reply_text(&login.password(true)), "temporary-auth-failure");
 }

@@ -39,7 +39,7 @@ fn present(
     let mut login = of(offer);
     let message = [&b"ann\0"[..], &sign(token, "Initiator", channel)].concat();
     let next = login.receive(&authenticate(mechanism, message).with_child(fast));
-    let SaslAction::Tokens { name, device } = &next else {
+    let SaslAction::LookUpTokens { name, device } = &next else {
         return next;
     };
     assert_eq!(
@@ -47,7 +47,7 @@ fn present(
         ("ann", DEVICE)
     );
     match login.tokens(tokens, NOW) {
-        SaslAction::Locked(_) => login.locked(false),
+        SaslAction::CheckLockout(_) => login.locked(false),
         other => other,
     }
 }
