@@ -305,6 +305,7 @@ impl<'t> Plan<'t> {
         }
     }
 
+    /// In the order of [`Name`], which is the one in which items must return: groups, accounts, rooms.
     fn with_status(&self, wanted: &[Status]) -> Vec<Name> {
         let found = self
             .outcomes

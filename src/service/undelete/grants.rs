@@ -52,7 +52,9 @@ impl Comparison<'_> {
             }
             link => self.has_held(link),
         });
-        lowered + before - links.len()
+
+        let removed = before - links.len();
+        removed + lowered
     }
 
     /// Whether the tombstone records this kind of link, so that its absence there means that it was revoked.

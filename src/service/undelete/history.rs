@@ -72,6 +72,7 @@ impl History {
     pub(super) fn check(&self, audit: &Audit) -> Result<(), Unusable> {
         match self.problem {
             _ if self.anchor.id == 0 || self.anchor.id > audit.last() => Err(Unusable::Foreign),
+            // A rewind has left the backup's last entry out.
             _ if audit.skipped().locate(self.anchor.id).is_ok() => Err(Unusable::Foreign),
             _ if self.anchor.id < audit.expired().id => Err(Unusable::Expired),
             Some(problem) => Err(problem),
@@ -106,6 +107,8 @@ impl History {
 
         for (number, entry) in unread.take_while(|(_, entry)| entry.follows <= last) {
             self.next_change = number + 1;
+
+            // An older change precedes the backup, or has been read from the texts of the audit log.
             if entry.follows == last {
                 let audited = next.filter(|next| next.at == entry.at);
                 self.apply_change(domain, entry, audited);
@@ -113,7 +116,8 @@ impl History {
         }
     }
 
-    /// The deletion of a room before format 6, which left nothing in the audit log's texts to identify the room by.
+    /// The deletion of a room that the journal does not cover. The audit log's texts cannot identify a room, so all that can be
+    /// known is its tombstone of format 5. Without one, the deletion counts as the latest change.
     pub(super) fn earlier_deletion(&self, state: &State, room: &RoomId) -> Deletion {
         let found = state.undeletions.format_5.get(Digest::room(room));
         let Some(found) = found.filter(|one| one.returned.is_none()) else {
@@ -150,6 +154,7 @@ impl History {
         2 * self.times.len()
     }
 
+    /// Applies a change from the journal. `audited` is its audit entry, if it has one.
     fn apply_change(
         &mut self,
         domain: &Domain,
@@ -163,8 +168,9 @@ impl History {
             }
             Change::Deleted(name) => {
                 let position = self.next_position(entry.at);
+                let audit_entry = entry.follows + 1;
                 let mut deletion =
-                    Deletion::new(position, entry.follows + 1, entry.at, Evidence::Complete);
+                    Deletion::new(position, audit_entry, entry.at, Evidence::Complete);
                 deletion.by = audited.map(|audited| audited.text.username.clone());
                 self.holders.delete(name, domain, deletion)?;
             }
@@ -179,6 +185,7 @@ impl History {
         Some(())
     }
 
+    /// Applies a change from before the journal begins, as the text of its audit entry records it.
     fn apply_recorded(
         &mut self,
         state: &State,
@@ -198,6 +205,7 @@ impl History {
             }
 
             Recorded::ErasureBegun(name) => self.holders.current_mut(&name)?.is_erased = true,
+            // An erasure begins with a lockout, so unlocking the account calls it off.
             Recorded::Unlocked(name) => self.holders.current_mut(&name)?.is_erased = false,
             Recorded::PasswordChanged(name) => {
                 self.holders.current_mut(&name)?.has_new_password = true

@@ -8,8 +8,11 @@ use hearth_base::jid::Domain;
 use hearth_base::single_line::one_line;
 use hearth_state::undeletions::{Digest, Name, Tombstone};
 
-/// Orders the changes since the backup, which has the position 0.
+/// Orders the changes since the backup.
 pub(super) type Position = usize;
+
+/// The position before all changes.
+pub(super) const AT_BACKUP: Position = 0;
 
 /// How much is known of what held at a deletion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -72,7 +75,8 @@ impl Deletion {
     }
 }
 
-/// One account, group or room, whatever its name.
+/// One account, group or room, whatever its name. A name has a new holder when something else is created under it or renamed
+/// to it.
 #[derive(Clone, Debug)]
 pub(super) struct Holder {
     /// Its last name.
@@ -138,6 +142,7 @@ pub(super) struct Holders {
 impl Holders {
     /// The holder that had this name in the backup.
     pub(super) fn original(&self, name: &Name) -> Cow<'_, Holder> {
+        // The texts of the audit log have a group's name with its control characters escaped.
         let escaped = || match name {
             Name::Group(name) => self
                 .first

@@ -237,6 +237,7 @@ impl Undeleter {
         file_number: Option<u64>,
     ) -> Result<Outcome, ServiceError> {
         for _ in 0..ATTEMPTS_MAX {
+            // The name of an account cannot be used again while its old data is still being removed.
             self.backend.finish_cleanups().await?;
             let state = self.catch_up(history).await?;
 

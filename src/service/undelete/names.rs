@@ -95,7 +95,7 @@ impl Renamer<'_> {
         }
     }
 
-    /// A rule outlives a group.
+    /// A rule outlives a group, so a group without a replacement becomes a missing one, and the rule stays.
     fn party(&mut self, party: &mut Party) -> Option<()> {
         if let Party::Group(name) = party
             && self.group(name).is_none()

@@ -13,7 +13,7 @@ use hearth_state::users::EntryId;
 
 use super::grants::Comparison;
 use super::history::History;
-use super::holders::{Deletion, Holder};
+use super::holders::{AT_BACKUP, Deletion, Holder};
 use super::names::Renamer;
 use super::protocol::{Outcome, Status};
 use super::rights::roles;
@@ -68,7 +68,7 @@ impl Planner<'_> {
         }
 
         let holder = self.holder(name);
-        let is_renamed = holder.name != *holder.name_at(0);
+        let is_renamed = holder.name != *holder.name_at(AT_BACKUP);
         let renamed = is_renamed.then(|| holder.name.kind_and_text().1);
 
         // A new holder from the directory may be the same entry. Only `plan` has the backup's data to tell that.
@@ -124,7 +124,8 @@ impl Planner<'_> {
         }
     }
 
-    /// If the outcome is [`Status::Planned`], `new` is ready for the log.
+    /// Turns `new` from what the backup has into what may return now. If the outcome is [`Status::Planned`], it is ready for
+    /// the log.
     pub(super) fn plan(&self, name: &Name, new: &mut Undeletion) -> Outcome {
         let mut outcome = self.survey(name);
         if outcome.status != Status::Planned {
@@ -151,9 +152,11 @@ impl Planner<'_> {
         self.adapt(&mut new.object, &target, &deletion, &mut outcome.notes);
         outcome.missing = self.follow_names(name, &target, new);
 
+        // After `follow_names`, because the properties know a privileged group by its current name.
         for group in self.withhold_memberships(&mut new.links) {
             outcome.notes.push(format!("does not return: membership of the group {group}, which grants administrative rights"));
         }
+
         match new.check_limits(self.state) {
             Ok(()) => outcome,
             Err(refusal) => Status::Failed.because(refusal),
@@ -169,6 +172,7 @@ impl Planner<'_> {
                 "its directory entry now belongs to the {other}, which can get its data once the cluster's upgrade is finished"
             )),
             (None, _) if self.exists(name) => Err(NEW_HOLDER.to_owned()),
+            // Properties give roles to a name, so the account would get them by returning.
             (None, Name::User(user)) => match roles(self.state, self.domain, user).first() {
                 Some(role) => Err(format!("its name has been given {role}; revoke that first")),
                 None => Ok(name.clone()),
@@ -242,9 +246,11 @@ impl Planner<'_> {
     fn adapt_archive(&self, account: &mut Account, deletion: &Deletion, notes: &mut Vec<String>) {
         let messages = &self.state.messages;
 
-        // A recovery can lose the backup's last messages, whose numbers are then used again.
+        // An archive's number is derived from that of its first message. A recovery can lose the backup's last messages,
+        // whose numbers are then used again.
         let is_free = |number: &u64| {
-            number / 2 < messages.archived().end && messages.archives.owner(*number).is_none()
+            let first_message = number / 2;
+            first_message < messages.archived().end && messages.archives.owner(*number).is_none()
         };
         account.archive = deletion
             .tombstone

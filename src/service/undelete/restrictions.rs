@@ -51,6 +51,7 @@ impl Comparison<'_> {
                 self.restrict_single_sign_on(account, notes);
                 self.restrict_pep_nodes(&mut new.nodes, &new.links, notes);
 
+                // In this order, because a rule is lost if the backup lacks it, not if it is dropped here.
                 let lost_rule = self.first_lost_rule(&new.links);
                 self.drop_rules_that_do_not_return(&mut new.links);
 
@@ -109,7 +110,8 @@ impl Comparison<'_> {
         })
     }
 
-    /// Disables the backup's password if it was changed before the deletion.
+    /// Disables the backup's password if it was changed before the deletion, by replacing it with a decoy that matches none.
+    /// An account from the directory is left alone, because its password is the directory's.
     fn restrict_password(&self, account: &mut Account, notes: &mut Vec<String>) {
         let has_same_password = match self.deletion.evidence {
             Evidence::Complete => {
@@ -148,7 +150,7 @@ impl Comparison<'_> {
         }
     }
 
-    /// Why the account cannot get back the identity that it was bound to at its deletion.
+    /// Why the account cannot get back the identity that it was bound to at its deletion. `None` if it can, or had none.
     fn why_binding_is_lost(&self, account: &Account) -> Option<String> {
         let Some(binding) = &account.binding else {
             let was_bound = self.deletion.has(Digest::setting(HAS_IDENTITY));

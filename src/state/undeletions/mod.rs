@@ -150,6 +150,8 @@ impl Collection for Undeletions {
             Object::Room(room) => reads.room(&room.id.address).is_some(),
             Object::File(_) => false,
         };
+
+        // The proposer plans again. After a change of names, the links of its plan may refer to other holders.
         if is_taken || planned_at < self.names_changed {
             return Err(Refusal::PreconditionFailed);
         }
