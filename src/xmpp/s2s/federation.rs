@@ -158,15 +158,19 @@ impl Federation {
             .spawn(async move { recovery::request_for_all(&federation) });
     }
 
+    /// Opens each link that has a queue, which starts its task. Does nothing unless this node owns the links.
     fn start_queued_links(&self, state: &State) {
         for (id, _) in state.federation.queues.iter() {
             self.router.links.with_link(id, |_| ());
         }
     }
 
+    /// Drops what this gateway has kept for a takeover that has not come, and returns the routed stanzas that have waited for
+    /// their link too long.
     fn expire_backlogs(&self) {
         let takeover_time = Duration::from_millis(self.service.config().cluster.down_after_ms) * 2;
         self.router.links.expire_standby(takeover_time);
+
         for link in self.router.links.all() {
             let expired = link.backlog().expire();
             for stanza in expired {

@@ -122,6 +122,8 @@ impl Incoming<'_> {
             }
             since = Instant::now();
         }
+
+        // Our closing tag has been sent, and this end makes the channel write nothing more.
         StreamEnd::ConnectionLost
     }
 
@@ -232,7 +234,7 @@ impl Incoming<'_> {
             let _ = self
                 .server
                 .router
-                .send_on_link(&self.server.service.local(), link, &reply); // an error gets none
+                .send_on_link(&self.server.service.local(), link, &reply); // an error is not answered with another
         }
         Ok(parsed)
     }
@@ -330,6 +332,8 @@ async fn wait_for_quorum_loss(server: &Server, shutdown_handle: Option<Weak<TcpS
     server.node.quorum_lost().await;
     if let Some(socket) = shutdown_handle.and_then(|socket| socket.upgrade()) {
         let _ = socket.shutdown(Shutdown::Write); // the peer may have disconnected
+
+        // The stream stays to handle what it has received. It is given up only if the node stops while it has no quorum.
         server.node.stopped().await;
         server.node.quorum_lost().await;
     }

@@ -23,7 +23,7 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 
 const MIN_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_BACKOFF: Duration = Duration::from_secs(60);
-/// A new stanza for the link ends its backoff, but not sooner than this.
+/// A new queued or routed stanza ends the link's backoff, but not sooner than this.
 const WANTED_BACKOFF: Duration = Duration::from_secs(5);
 /// So does a connection from the peer or a change of the rules, but not sooner than this.
 const PEER_BACK_DELAY: Duration = Duration::from_millis(200);
@@ -34,8 +34,8 @@ pub(super) struct LinkTask<'t> {
     pub federation: &'t Arc<Federation>,
     pub link: &'t Link,
     pub window: Window,
-    /// The id up to which the replicated queue is done.
-    pub done: &'t watch::Sender<u64>,
+    /// The id up to which the replicated queue is confirmed or given up. [`run`] writes its changes to the log.
+    done: &'t watch::Sender<u64>,
     /// Set while attempts fail.
     backoff: Option<Backoff>,
 }
@@ -48,6 +48,7 @@ struct Backoff {
     since: Instant,
 }
 
+/// Serves a link until it has no work. Confirmations are written to the log alongside, so that sending does not wait for that.
 pub(super) async fn run(federation: Arc<Federation>, link: Arc<Link>) {
     let (done, mut changes) = watch::channel(0);
     let record = async {
@@ -111,6 +112,14 @@ impl<'t> LinkTask<'t> {
                 Err(error) => self.handle_failure(error).await,
             }
         }
+    }
+
+    /// Has the confirmed stanzas removed from the replicated queue soon, if there are new ones.
+    pub(super) fn publish_done(&self) {
+        self.done.send_if_modified(|done| {
+            let before = std::mem::replace(done, self.window.done());
+            before != *done
+        });
     }
 
     fn has_work(&self) -> bool {
@@ -218,7 +227,8 @@ impl<'t> LinkTask<'t> {
             .take_ready(|unit| matches!(unit.origin, Origin::Queued(id) if !is_queued(id)));
     }
 
-    /// Prepares the window for the next connection. Fails unless the last one was closed for being idle.
+    /// Prepares the window for the next connection. Its routed stanzas are not sent again, but returned to their senders. Fails
+    /// unless the last connection has ended as [`Closed::Idle`].
     async fn rewind(&mut self, closed: Closed) -> Result<(), DialError> {
         let rejected = self.window.rewind(matches!(closed, Closed::Rejected(_)));
         if let Some(unit) = rejected {
@@ -355,6 +365,8 @@ impl<'t> LinkTask<'t> {
         let state = self.federation.service.local();
         let id = &self.link.id;
         let stays = |one: &Queued| step == Step::Policy && is_retained(&state, id, one);
+
+        // `abandon` has moved the cursor back to what is done. The queue may still have that, but it must not be returned.
         self.federation
             .return_queued(id, |one| one.id > self.window.cursor && !stays(one), &error)
             .await;

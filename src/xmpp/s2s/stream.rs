@@ -128,8 +128,7 @@ impl<'s> Stream<'s> {
                 self.write(task).await?;
             }
             self.request_confirmation(task);
-            task.done
-                .send_if_modified(|done| std::mem::replace(done, task.window.done()) != *done);
+            task.publish_done();
 
             if let Err(end) = self.peer.channel.flush().await {
                 return Err(rejected(describe_end(&end)));
