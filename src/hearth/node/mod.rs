@@ -118,6 +118,7 @@ impl Drop for AbortOnDrop {
 struct OpenedNode {
     raft: hearth_raft::Node,
     cluster: Cluster,
+    /// Owned by `raft`.
     actors: Weak<Actors>,
     views: Views,
     rpc_server: Option<AbortOnDrop>,
@@ -219,6 +220,8 @@ impl Node {
 
         register_watchdog_checks(&service, raft.clone(), actors);
         service.start_workers();
+
+        // A restore or a recovery leaves a single voter, which completes it before serving anybody.
         if raft.is_only_voter() {
             service.cluster.settle_losses().await;
         }
@@ -331,6 +334,7 @@ impl Node {
             xmpp.stop(stop_files).await;
         }
 
+        // A server waits for the requests in progress, so the feed's streams are ended first.
         self.service.feed.stop();
         if let Some(console) = &self.console {
             console.stop();

@@ -67,12 +67,13 @@ async fn reset_access_properties(
         .set_property(&caller, API_ENABLED.key, "true".to_owned())
         .await?;
 
+    let may_be_missing = true;
     service
         .properties
-        .delete_property(&caller, API_AUTH.key, true)
+        .delete_property(&caller, API_AUTH.key, may_be_missing)
         .await?;
     service
         .properties
-        .delete_property(&caller, API_ALLOWED_IPS.key, true)
+        .delete_property(&caller, API_ALLOWED_IPS.key, may_be_missing)
         .await
 }

@@ -17,7 +17,7 @@ use hearth_state::services::domain_of;
 use crate::node::StartError;
 
 /// Whether the first start of the cluster has completed. Its last log entry stores both properties,
-/// and the secret cannot be deleted.
+/// so either one proves it. The domain may have been deleted since, but the secret cannot be.
 pub(crate) fn is_initialized(state: &State) -> bool {
     let is_stored = |key| state.properties.value(key).is_some();
     is_stored(DOMAIN.key) || is_stored(API_SECRET.key)
@@ -34,6 +34,7 @@ pub(crate) fn resolve(configured: Option<&Domain>, state: &State) -> Result<Doma
         services
             .any(|(address, service)| domain_of(&service.name, domain).as_ref() == Some(address))
     };
+
     match (stored(state), configured) {
         (Some(stored), None) => Ok(stored),
         (Some(stored), Some(configured)) if stored == *configured => Ok(stored),
@@ -43,6 +44,7 @@ pub(crate) fn resolve(configured: Option<&Domain>, state: &State) -> Result<Doma
                 configured: configured.to_string(),
             })
         }
+        // No domain is stored, or the chat services show that the stored one was overwritten.
         (_, Some(configured)) => Ok(configured.clone()),
         (None, None) => Ok(original(state).unwrap_or_else(Domain::localhost)),
     }
@@ -72,6 +74,7 @@ pub(crate) fn start_repair(service: &Arc<Service>) {
     if stored(service.cluster.startup_state()).as_ref() == Some(service.domain()) {
         return;
     }
+
     let owner = Arc::clone(service);
     service
         .workers()
@@ -90,6 +93,7 @@ async fn restore(service: &Service) -> Result<(), ServiceError> {
     if service.read().await?.properties.value(DOMAIN.key) != damaged {
         return Ok(()); // another node was first
     }
+
     tracing::warn!(stored = damaged, %domain, "xmpp.domain was overwritten or deleted; restoring it");
     let caller = Caller::new("the server", Ipv4Addr::LOCALHOST.into(), "startup repair");
     service

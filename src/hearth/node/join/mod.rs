@@ -69,8 +69,8 @@ pub(crate) async fn open(
 ) -> Result<OpenedNode, StartError> {
     // An unreadable identity is handled further down: its repair needs the other nodes.
     let dir = &config.data_dir;
-    let read = Identity::read(dir).map_err(|error| OpenError::disk(dir, error));
-    let saved = read.as_ref().ok().cloned().flatten();
+    let identity_file = Identity::read(dir).map_err(|error| OpenError::disk(dir, error));
+    let saved = identity_file.as_ref().ok().cloned().flatten();
     let uuid = match &saved {
         Some(saved) => saved.uuid,
         None => random_uuid().map_err(|error| StartError::Join(error.to_string()))?,
@@ -84,15 +84,15 @@ pub(crate) async fn open(
 
     // Set before the first probe arrives: a node whose identity is damaged must not look like one
     // without a cluster.
-    let wait = StartupWait::default();
-    wait.set(read.is_err().then_some(repair::AWAITS_REJOIN));
+    let startup_wait = StartupWait::default();
+    startup_wait.set(identity_file.is_err().then_some(repair::AWAITS_REJOIN));
     let rpc_server = start_rpc_server(
         config,
         listen,
         &credentials,
         uuid,
         saved.clone(),
-        wait.clone(),
+        startup_wait.clone(),
     )
     .await?;
 
@@ -100,9 +100,9 @@ pub(crate) async fn open(
         dir,
         node: &joining_node,
         dialer: &dialer,
-        wait: &wait,
+        wait: &startup_wait,
     };
-    if let Err(error) = read {
+    if let Err(error) = identity_file {
         return Err(repair.rejoin(error).await);
     }
 
@@ -116,6 +116,9 @@ pub(crate) async fn open(
         }
         None => form(&joining_node, &dialer).await?,
     };
+
+    // Raft and a repair call other nodes while the directory is opened, and those identify a
+    // member by its certificate.
     match joined.as_ref().or(saved.as_ref()) {
         Some(identity) => rpc_server.publish_identity(&credentials, identity)?,
         // This node creates the cluster, and gets its identity when it opens the directory.
@@ -133,6 +136,7 @@ pub(crate) async fn open(
             "its data directory was assigned to another cluster during startup".to_owned(),
         ));
     }
+    // Only the node that creates the cluster has not published it yet.
     rpc_server.publish_identity(&credentials, node.identity())?;
 
     // A copy of a running member must be refused before it can win an election.
@@ -310,7 +314,7 @@ fn joining_node(config: &Config, uuid: Uuid, advertise: &str) -> JoiningNode {
 struct Formation {
     /// The identity that an existing cluster has assigned to this node.
     joined: Option<Identity>,
-    /// The number of members that a new cluster must wait for.
+    /// How many members a new cluster must have before it raises its store format.
     awaited_members: usize,
 }
 

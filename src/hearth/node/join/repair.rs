@@ -110,14 +110,15 @@ impl Repair<'_> {
         self.set_aside(&error)
     }
 
+    /// Checks that the cluster can do without this node's data, and that the disk has room to rejoin.
     async fn check_rejoin(&self, error: &OpenError) -> Result<(), String> {
-        let is_trusted = !matches!(error, OpenError::IdentityMissing(_));
-        let old = Identity::read(self.dir)
-            .ok()
-            .flatten()
-            .filter(|_| is_trusted);
+        // With this error, an identity that can be read belongs to another node.
+        let is_own = !matches!(error, OpenError::IdentityMissing(_));
+        let identity = Identity::read(self.dir).ok().flatten().filter(|_| is_own);
 
-        self.node.check_rejoin(self.dialer, old.as_ref()).await?;
+        self.node
+            .check_rejoin(self.dialer, identity.as_ref())
+            .await?;
         hearth_raft::check_room_to_rejoin(self.dir)
     }
 
@@ -141,7 +142,7 @@ fn is_log_due(last_logged: &mut Option<Instant>) -> bool {
     is_due
 }
 
-/// Whether the identity, which a seed claims too, is contradicted by the node's own log. Changes nothing.
+/// Returns the error if the saved identity does not belong to the log beside it. Changes nothing.
 pub(super) async fn find_damage(dir: &Path) -> Option<OpenError> {
     let opened = match StoppedNode::open(dir) {
         Ok(node) => node.close().await,
