@@ -123,9 +123,8 @@ impl Cluster {
         let heartbeats = HeartbeatTable::default();
         let peers = Arc::<Peers>::default();
         let admin = MembershipAdmin::new(group.clone(), views.clone(), heartbeats.clone());
-        let (_, newest_format) = own.formats;
         let history = History::open(&own.data_dir, Timestamp::now())
-            .with_loaded_state(&views.load_full(), newest_format);
+            .with_loaded_state(&views.load_full(), own.newest_format());
 
         Self {
             history: Arc::new(history),
@@ -217,7 +216,7 @@ impl Cluster {
     /// Records the startup of a standalone node in the log, and raises the format to the newest
     /// that it supports.
     pub async fn announce_standalone(&self) -> Result<(), RaftCallError> {
-        let (_, newest) = self.own.formats;
+        let newest = self.own.newest_format();
         if self.views.load().nodes.format() < newest {
             let domain = self.own.domain.clone();
             let payload = local_node::encode_raise(&self.group, &self.views, newest, domain)?;
@@ -275,7 +274,7 @@ impl Cluster {
             .is_some_and(|incarnation| self.views.load().nodes.is_up(self.own.uuid, incarnation))
     }
 
-    /// Waits until the cluster has removed this node, and returns the reason.
+    /// Waits until the cluster has removed this node or refused this process, and returns the reason.
     pub async fn stopped(&self) -> String {
         let mut stopped = self.stopped.subscribe();
         // The sender lives as long as `self`.

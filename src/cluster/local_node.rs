@@ -44,6 +44,11 @@ pub struct LocalNode {
 }
 
 impl LocalNode {
+    pub(crate) fn newest_format(&self) -> u8 {
+        let (_, newest) = self.formats;
+        newest
+    }
+
     pub fn is_draining(&self) -> bool {
         self.draining.load(Ordering::Relaxed)
     }

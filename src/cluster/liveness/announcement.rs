@@ -54,24 +54,26 @@ impl<G: RaftMember> Announcer<G> {
         loop {
             let next = self.group.now() + INTERVAL;
             if self.group.has_lease() {
-                is_reported |= self.report_address(is_reported).await;
+                // The first report does not depend on the local membership, which may be stale.
+                if !is_reported || !self.is_address_listed() {
+                    is_reported |= self.report_address().await;
+                }
                 request_id = self.announce(request_id).await;
             }
             self.group.sleep_until(next).await;
         }
     }
 
-    /// Always reports the address once, because the local membership may be stale, and again
-    /// whenever the membership lists a different address.
-    async fn report_address(&self, is_reported: bool) -> bool {
-        let address = self.address();
-        if is_reported && self.group.address_of(self.group.me()).as_ref() == Some(&address) {
-            return true;
-        }
+    /// Whether the local membership lists this node at its current address.
+    fn is_address_listed(&self) -> bool {
+        self.group.address_of(self.group.me()) == Some(self.address())
+    }
 
+    /// Reports this node's address to the leader, and returns whether the leader has confirmed it.
+    async fn report_address(&self) -> bool {
         let report = self
             .group
-            .within(REPORT_TIMEOUT, self.report(address))
+            .within(REPORT_TIMEOUT, self.report(self.address()))
             .await;
         match report {
             Some(Ok(())) => return true,
@@ -91,14 +93,19 @@ impl<G: RaftMember> Announcer<G> {
             let applicant = Applicant {
                 address,
                 existing_identity: Some((self.group.cluster(), me)),
-                format: self.own.formats.1,
+                format: self.own.newest_format(),
                 process: Some(process()),
             };
             let added = self.admin.add_node(&applicant).await;
             return added.map(drop).map_err(|error| error.to_string());
         }
 
-        match self.group.join(leader, self.request(true)).await?.result {
+        // Marked as forwarded, so that a node that has stopped leading does not pass it on.
+        let request = JoinRequest {
+            forwarded: true,
+            ..self.join_request()
+        };
+        match self.group.join(leader, request).await?.result {
             Some(join_response::Result::Joined(_)) => Ok(()),
             Some(join_response::Result::Refused(reason)) => Err(reason),
             None => Err("the response is empty".to_owned()),
@@ -112,14 +119,14 @@ impl<G: RaftMember> Announcer<G> {
         }
     }
 
-    fn request(&self, forwarded: bool) -> JoinRequest {
+    fn join_request(&self) -> JoinRequest {
         JoinRequest {
             uuid: self.own.uuid.into_bytes().to_vec().into(),
             address: self.advertise.clone(),
             cluster: Some(self.group.cluster().into_bytes().to_vec().into()),
             node: self.group.me(),
-            format: self.own.formats.1.into(),
-            forwarded,
+            format: self.own.newest_format().into(),
+            forwarded: false,
             process: process().into_bytes().to_vec().into(),
         }
     }
@@ -159,8 +166,8 @@ impl<G: RaftMember> Announcer<G> {
         id
     }
 
-    /// The outcome may refer to an incarnation that has already ended. The state keeps no record of
-    /// a node that is down.
+    /// Writes the start entry, and returns its outcome. That is looked up by the request id, because
+    /// the incarnation may have ended already, and the state keeps no record of a node that is down.
     async fn write_start(&self, id: Uuid) -> Result<Outcome, String> {
         let describe = |error: RaftCallError| format!("{error:?}");
         let payload =
@@ -181,7 +188,7 @@ impl<G: RaftMember> Announcer<G> {
     /// changed its address, and the leader known to it may be long outdated.
     pub(crate) async fn check_membership(&self) -> Option<String> {
         let me = self.group.me();
-        let request = self.request(false);
+        let request = self.join_request();
 
         let members = self.group.members().into_iter();
         let members = members.filter(|member| member.id != me).map(|member| {

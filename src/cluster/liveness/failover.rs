@@ -189,6 +189,7 @@ impl<G: RaftCandidate> FastFailover<G> {
         false
     }
 
+    /// Awaits `work` with the ping timeout; see [`TIMEOUT_STEP`]. `None` if it times out.
     async fn with_stepped_timeout<T: Send>(
         &self,
         allowance: Duration,
@@ -229,7 +230,7 @@ impl<G: RaftCandidate> FastFailover<G> {
 
         tokio::select! {
             biased;
-            () = self.group.wait_for_leader(|now, _| now != Some(leader)) => {}
+            () = self.group.wait_for_leader(|current, _| current != Some(leader)) => {}
             () = recovered => {}
             () = agreed => {
                 tracing::warn!(leader, "a majority of the voters cannot reach the leader");
@@ -298,8 +299,8 @@ impl<G: RaftCandidate> FastFailover<G> {
     async fn wait_for_turn(&self, wait: Duration) {
         let mut refused = self.group.election_hints().refused();
         // Ignores rejections from earlier elections, whose terms are over.
-        let candidate = async { drop(refused.wait_for(|term| *term > self.group.term()).await) };
-        if self.group.within(wait, candidate).await.is_some() {
+        let rejection = async { drop(refused.wait_for(|term| *term > self.group.term()).await) };
+        if self.group.within(wait, rejection).await.is_some() {
             self.group
                 .sleep_until(self.group.now() + REJECTED_CANDIDATE_DELAY)
                 .await;
@@ -307,7 +308,7 @@ impl<G: RaftCandidate> FastFailover<G> {
     }
 
     /// This node's position among the live voters by seniority, not counting the failed leader.
-    /// `None` if this node is not a voter.
+    /// `None` if this node is not a voter, or is not up in the replicated state.
     fn turn(&self, failed_leader: NodeId) -> Option<u32> {
         let voters = self
             .group

@@ -25,7 +25,7 @@ const FAILURE_THRESHOLD: u32 = 10;
 pub(crate) struct HeartbeatSender<G = OpenraftGroup> {
     pub group: G,
     pub announcer: Announcer<G>,
-    /// Receives the reason when the cluster removes this node.
+    /// Receives the reason when the cluster removes this node or refuses this process.
     pub stopped: watch::Sender<Option<String>>,
 }
 
@@ -94,11 +94,12 @@ impl<G: RaftMember> HeartbeatSender<G> {
 
     fn request(&self) -> HeartbeatRequest {
         let own = &self.announcer.own;
+        let (oldest_format, newest_format) = own.formats;
         HeartbeatRequest {
             node: self.group.me(),
             applied: self.group.applied(),
-            oldest_format: own.formats.0.into(),
-            newest_format: own.formats.1.into(),
+            oldest_format: oldest_format.into(),
+            newest_format: newest_format.into(),
             version: hearth_base::version::with_commit(),
             draining: !own.may_lead(),
             process: process().into_bytes().to_vec().into(),

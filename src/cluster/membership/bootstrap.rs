@@ -13,6 +13,7 @@ use hearth_transport::cluster::{JoinRequest, ProbeRequest, ProbeResponse, join_r
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
+use super::admin::AdminError;
 use super::lineage::Lineage;
 use crate::openraft_group::OpenraftGroup;
 use crate::raft_group::{RaftClient, RaftMember};
@@ -164,7 +165,7 @@ impl JoiningNode {
                 }
                 BootstrapStep::Refuse(reason) => return Err(reason),
                 BootstrapStep::Wait(what) => what,
-                BootstrapStep::Join(seeds) => match self.join(dialer, &seeds).await? {
+                BootstrapStep::Join(seeds) => match self.join(dialer, &seeds).await {
                     Ok((cluster, node)) => {
                         return Ok(BootstrapOutcome::Joined {
                             cluster,
@@ -172,7 +173,10 @@ impl JoiningNode {
                             predecessors: predecessors_of(cluster, &statuses),
                         });
                     }
-                    Err(reason) => format!("the cluster to add this node ({reason})"),
+                    Err(AdminError::Refused(reason)) => return Err(reason),
+                    Err(AdminError::Temporary(reason)) => {
+                        format!("the cluster to add this node ({reason})")
+                    }
                 },
             };
 
@@ -284,27 +288,19 @@ impl JoiningNode {
     }
 
     /// Tries the seeds until one knows the leader, which adds this node. Returns the cluster id and
-    /// the node id. The inner error is temporary.
-    async fn join(
-        &self,
-        dialer: &Dialer,
-        seeds: &[usize],
-    ) -> Result<Result<(Uuid, u64), String>, String> {
+    /// the node id.
+    async fn join(&self, dialer: &Dialer, seeds: &[usize]) -> Result<(Uuid, u64), AdminError> {
         let mut errors = Vec::new();
         for via in seeds.iter().map(|seed| &self.seeds[*seed]) {
-            match self.join_at(dialer, via).await? {
-                Ok(formed) => return Ok(Ok(formed)),
-                Err(reason) => errors.push(format!("{via}: {reason}")),
+            match self.join_at(dialer, via).await {
+                Err(AdminError::Temporary(reason)) => errors.push(format!("{via}: {reason}")),
+                joined_or_refused => return joined_or_refused,
             }
         }
-        Ok(Err(errors.join("; ")))
+        Err(AdminError::Temporary(errors.join("; ")))
     }
 
-    async fn join_at(
-        &self,
-        dialer: &Dialer,
-        via: &str,
-    ) -> Result<Result<(Uuid, u64), String>, String> {
+    async fn join_at(&self, dialer: &Dialer, via: &str) -> Result<(Uuid, u64), AdminError> {
         let uuid = self.uuid.into_bytes().to_vec().into();
         let request = JoinRequest {
             uuid,
@@ -312,19 +308,18 @@ impl JoiningNode {
             format: self.format.into(),
             ..JoinRequest::default()
         };
-        let response = match within(JOIN_TIMEOUT, seed(dialer, via).join(request)).await {
-            Ok(response) => response.result,
-            Err(status) => return Ok(Err(status.message().to_owned())),
-        };
+        let response = within(JOIN_TIMEOUT, seed(dialer, via).join(request))
+            .await
+            .map_err(|status| AdminError::Temporary(status.message().to_owned()))?;
 
-        match response {
+        match response.result {
             Some(join_response::Result::Joined(joined)) => {
-                let cluster =
-                    Uuid::from_slice(&joined.cluster).map_err(|error| error.to_string())?;
-                Ok(Ok((cluster, joined.node)))
+                let cluster = Uuid::from_slice(&joined.cluster)
+                    .map_err(|error| AdminError::Refused(error.to_string()))?;
+                Ok((cluster, joined.node))
             }
-            Some(join_response::Result::Refused(reason)) => Err(reason),
-            None => Ok(Err("the response is empty".to_owned())),
+            Some(join_response::Result::Refused(reason)) => Err(AdminError::Refused(reason)),
+            None => Err(AdminError::Temporary("the response is empty".to_owned())),
         }
     }
 }

@@ -36,6 +36,11 @@ pub struct Heartbeat {
 }
 
 impl Heartbeat {
+    pub(crate) fn newest_format(&self) -> u8 {
+        let (_, newest) = self.formats;
+        newest
+    }
+
     pub(crate) fn from_request(at: Duration, request: HeartbeatRequest) -> Self {
         let format = |format: u32| u8::try_from(format).unwrap_or(u8::MAX);
         let HeartbeatRequest {

@@ -254,10 +254,12 @@ impl<G: RaftMember> Reconciler<G> {
         }
     }
 
-    /// The nodes that miss a heartbeat because their process has exited: its connections were
-    /// closed, and its port refuses new ones. Silence alone proves nothing. The other nodes are
-    /// pinged periodically, so that there is a connection whose closing can be observed. A firewall
-    /// between nodes should drop packets, not reject them.
+    /// The nodes whose process has exited: its connections were closed, and its port refuses new
+    /// ones. Silence alone proves nothing. A firewall between nodes should drop packets, not reject
+    /// them.
+    ///
+    /// Pings the nodes that have missed a heartbeat. With `ping_all` it pings the others too, so
+    /// that there is a connection whose closing can be observed.
     async fn find_exited(&self, view: &ClusterView, ping_all: bool) -> Vec<NodeId> {
         let is_due = |member: &&MemberView| {
             view.is_up(member) && (ping_all || view.silence(member) > MISSED_HEARTBEAT_AFTER)

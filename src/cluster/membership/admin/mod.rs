@@ -263,8 +263,11 @@ impl<G: RaftMember> MembershipAdmin<G> {
         Ok(id)
     }
 
+    /// Changes the membership. A voter that loses its seat leaves the cluster.
     async fn change(&self, change: ChangeMembers<NodeId, BasicNode>) -> Result<(), AdminError> {
-        self.with_timeout(self.group.change(change, false)).await
+        let keeps_demoted = false;
+        self.with_timeout(self.group.change(change, keeps_demoted))
+            .await
     }
 
     async fn with_timeout<T: Send>(
@@ -293,7 +296,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
         let supports_format = |member: &GroupMember| {
             self.heartbeats
                 .of(member.id)
-                .is_some_and(|heartbeat| heartbeat.formats.1 >= format)
+                .is_some_and(|heartbeat| heartbeat.newest_format() >= format)
         };
         if !members.iter().all(supports_format) {
             return Err(temporary("some members do not support this store format"));
@@ -384,7 +387,9 @@ impl<G: RaftMember> MembershipAdmin<G> {
         }
 
         let change = ChangeMembers::ReplaceAllVoters(voters);
-        self.with_timeout(self.group.change(change, true)).await?;
+        let keeps_demoted = true;
+        self.with_timeout(self.group.change(change, keeps_demoted))
+            .await?;
         tracing::info!(
             ?promoted,
             ?demoted,
@@ -440,40 +445,40 @@ impl<G: RaftMember> MembershipAdmin<G> {
     /// has no heartbeats yet.
     async fn check_quorum_without(&self, id: NodeId) -> Result<(), AdminError> {
         let quorum_responds = async {
-            while self.silent_without(id).is_err() {
+            while !self.has_quorum_without(id) {
                 self.group.backoff().await;
             }
         };
         let _ = self.group.within(RESPONSIVE_WINDOW, quorum_responds).await;
-
-        let Err(silent) = self.silent_without(id) else {
+        if self.has_quorum_without(id) {
             return Ok(());
-        };
-        let names: Vec<String> = silent
+        }
+
+        let silent: Vec<String> = self
+            .voters()
             .into_iter()
-            .map(|id| self.group.name_of(id))
+            .filter(|voter| *voter != id && !self.is_self_or_responsive(*voter))
+            .map(|voter| self.group.name_of(voter))
             .collect();
         Err(temporary(format!(
             "without {} the voters that answer would be no majority; silent: {}",
             self.group.name_of(id),
-            names.join(", ")
+            silent.join(", ")
         )))
     }
 
-    /// Fails with the unresponsive voters if, without `id`, the responsive ones are not a quorum.
-    fn silent_without(&self, id: NodeId) -> Result<(), Vec<NodeId>> {
-        let responds = |voter: &NodeId| *voter == self.group.me() || self.is_responsive(*voter);
-        let mut remaining = self.voters();
-        remaining.remove(&id);
-
-        let voter = |id: &NodeId| Voter {
-            is_working: responds(id),
-            ..Voter::healthy(*id, None)
+    /// Whether the responsive voters would be a quorum if `removed` were no member.
+    fn has_quorum_without(&self, removed: NodeId) -> bool {
+        let voter = |id| Voter {
+            is_working: self.is_self_or_responsive(id),
+            ..Voter::healthy(id, None)
         };
-        match Voters::from_iter(remaining.iter().map(voter)).has_quorum_without(&[]) {
-            true => Ok(()),
-            false => Err(remaining.into_iter().filter(|id| !responds(id)).collect()),
-        }
+        let remaining = self.voters().into_iter().filter(|id| *id != removed);
+        Voters::from_iter(remaining.map(voter)).has_quorum_without(&[])
+    }
+
+    fn is_self_or_responsive(&self, id: NodeId) -> bool {
+        id == self.group.me() || self.is_responsive(id)
     }
 
     /// Whether the node's last heartbeat is recent.

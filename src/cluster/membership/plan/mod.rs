@@ -35,6 +35,7 @@ pub(crate) const MISSED_HEARTBEAT_AFTER: Duration = Duration::from_millis(600);
 pub struct MemberView {
     pub id: NodeId,
     pub uuid: Uuid,
+    /// Its address, as `host:port`.
     pub at: Option<String>,
     pub voter: bool,
     /// Its latest heartbeat.
@@ -184,8 +185,9 @@ impl ClusterView {
         self.is_up(member) && self.was_heard(member) && self.silence(member) <= RESPONSIVE_WINDOW
     }
 
-    fn is_healthy(&self, member: &MemberView, lag: u64) -> bool {
-        let is_current = |last: &Heartbeat| self.last_log.saturating_sub(last.applied) <= lag;
+    /// Whether the member is responsive, and at most `max_lag` log entries behind the leader.
+    fn is_healthy(&self, member: &MemberView, max_lag: u64) -> bool {
+        let is_current = |last: &Heartbeat| self.last_log.saturating_sub(last.applied) <= max_lag;
         self.is_responsive(member) && member.heartbeat.as_ref().is_some_and(is_current)
     }
 
@@ -260,7 +262,7 @@ impl Planner {
         self.postponed.iter().all(|(other, _)| other != action)
     }
 
-    /// The next action, or `None` if there is nothing to do.
+    /// The first action that applies, in order of priority, or `None` if there is nothing to do.
     pub(crate) fn next_action(&mut self, view: &ClusterView) -> Option<Action> {
         self.postponed.retain(|(_, until)| *until > view.now);
         self.stability.observe(view);
@@ -388,7 +390,7 @@ fn raise(view: &ClusterView) -> Option<Action> {
             .heartbeat
             .as_ref()
             .filter(|heartbeat| heartbeat.at >= view.leader_since);
-        current.map(|heartbeat| heartbeat.formats.1)
+        current.map(Heartbeat::newest_format)
     });
     let common = newest.collect::<Option<Vec<u8>>>()?.into_iter().min()?;
     (common > view.format).then_some(Action::Raise(common))

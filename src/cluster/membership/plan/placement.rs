@@ -21,6 +21,7 @@ pub(super) fn record_zone(view: &ClusterView) -> Option<Action> {
     if view.is_changing() || !view.rules().stores_placement() {
         return None;
     }
+
     let removed = view.stale_zone.map(|node| (node, None));
     let mut heard = view.members.iter().filter(|member| view.was_heard(member));
     let (node, zone) = removed.or_else(|| {
@@ -34,7 +35,7 @@ pub(super) fn record_zone(view: &ClusterView) -> Option<Action> {
 
 /// How well the member's zone is represented by the voters that count. Of two zones with equally
 /// many, the leader's zone ranks lower, so that it gets an odd seat.
-fn weight(
+fn zone_weight(
     view: &ClusterView,
     member: &MemberView,
     counts: impl Fn(&MemberView) -> bool,
@@ -51,7 +52,7 @@ pub(super) fn sort_by_claim(view: &ClusterView, learners: &mut [&MemberView]) {
     learners.sort_by_cached_key(|learner| {
         (
             learner.zone.is_none(),
-            weight(view, learner, |voter| view.is_up(voter)),
+            zone_weight(view, learner, |voter| view.is_up(voter)),
         )
     });
 }
@@ -63,6 +64,33 @@ pub(super) fn swaps(view: &ClusterView, stability: &Stability, after: Duration) 
     }
 
     let voters = demotable_voters(view);
+    let learners = learners_fit_to_swap(view, stability);
+
+    let is_lost = |voter: &MemberView| !view.is_up(voter) && view.unplanned_silence(voter) >= after;
+    let all_voters_respond = voters.iter().all(|voter| view.is_responsive(voter));
+    // Each such swap makes the spread strictly more even, so rebalancing ends.
+    let rebalances = |old: &MemberView, new: &MemberView| {
+        let without_old = |member| zone_weight(view, member, |voter| voter.id != old.id);
+        all_voters_respond && new.zone.is_some() && without_old(new) < without_old(old)
+    };
+
+    let mut pairs: Vec<_> = voters
+        .iter()
+        .flat_map(|old| learners.iter().map(move |new| (*old, *new)))
+        .filter(|(old, new)| is_lost(old) || rebalances(old, new))
+        .collect();
+    // A swap within a zone comes first.
+    pairs.sort_by_key(|(old, new)| old.zone != new.zone);
+
+    let swaps = pairs.into_iter().map(|(old, new)| Action::Reseat {
+        demoted: vec![old.id],
+        promoted: vec![new.id],
+    });
+    swaps.take(MAX_ALTERNATIVES).collect()
+}
+
+/// The learners that may take a voter's seat, the strongest claim first.
+fn learners_fit_to_swap<'v>(view: &'v ClusterView, stability: &Stability) -> Vec<&'v MemberView> {
     let mut learners = Vec::from_iter(view.members.iter().filter(|member| !member.voter));
     learners.retain(|learner| {
         view.is_healthy(learner, MAX_PROMOTION_LAG)
@@ -72,24 +100,7 @@ pub(super) fn swaps(view: &ClusterView, stability: &Stability, after: Duration) 
             && stability.is_stable(view, learner)
     });
     sort_by_claim(view, &mut learners);
-    let is_complete = voters.iter().all(|voter| view.is_responsive(voter));
-    let is_lost = |voter: &MemberView| !view.is_up(voter) && view.unplanned_silence(voter) >= after;
-    // Each such swap makes the spread strictly more even, so rebalancing ends.
-    let spreads = |old: &MemberView, new: &MemberView| {
-        let without_old = |member| weight(view, member, |voter| voter.id != old.id);
-        is_complete && new.zone.is_some() && without_old(new) < without_old(old)
-    };
-    let mut pairs: Vec<_> = voters
-        .iter()
-        .flat_map(|old| learners.iter().map(move |new| (*old, *new)))
-        .filter(|(old, new)| is_lost(old) || spreads(old, new))
-        .collect();
-    pairs.sort_by_key(|(old, new)| old.zone != new.zone);
-    let swaps = pairs.into_iter().map(|(old, new)| Action::Reseat {
-        demoted: vec![old.id],
-        promoted: vec![new.id],
-    });
-    swaps.take(MAX_ALTERNATIVES).collect()
+    learners
 }
 
 /// All voters except the leader. The youngest voter of the fullest zone gives way first.
@@ -99,7 +110,9 @@ fn demotable_voters(view: &ClusterView) -> Vec<&MemberView> {
         .iter()
         .filter(|member| member.voter && member.id != view.me);
     let mut voters = Vec::from_iter(others);
-    voters.sort_by_key(|voter| Reverse((weight(view, voter, |_| true), view.incarnation(voter))));
+    voters.sort_by_key(|voter| {
+        Reverse((zone_weight(view, voter, |_| true), view.incarnation(voter)))
+    });
     voters
 }
 
@@ -119,7 +132,8 @@ fn seats<'v>(view: &'v ClusterView, changed: &[NodeId]) -> Vec<&'v MemberView> {
     view.members.iter().filter(will_vote).collect()
 }
 
-fn healthy(seats: &[&MemberView]) -> Voters {
+/// These voters, assuming that all of them are healthy.
+fn as_healthy_voters(seats: &[&MemberView]) -> Voters {
     seats
         .iter()
         .map(|seat| Voter::healthy(seat.id, seat.zone.clone()))
@@ -128,7 +142,7 @@ fn healthy(seats: &[&MemberView]) -> Voters {
 
 fn rank(view: &ClusterView, changed: &[NodeId]) -> Rank {
     let seats = seats(view, changed);
-    let voters = healthy(&seats);
+    let voters = as_healthy_voters(&seats);
     Rank {
         essential_voters: seats.len().min(MIN_VOTERS),
         tolerance: voters.tolerance(),
@@ -221,6 +235,6 @@ pub(super) fn record_tolerance(view: &ClusterView) -> Option<Action> {
         return None;
     }
 
-    let tolerance = healthy(&seats(view, &[])).tolerance();
+    let tolerance = as_healthy_voters(&seats(view, &[])).tolerance();
     (tolerance > view.expected_tolerance).then_some(Action::ExpectTolerance(tolerance))
 }
