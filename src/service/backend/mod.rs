@@ -108,9 +108,10 @@ impl Backend {
 
     fn credential(&self, caller: &Caller) -> Option<Credential> {
         let snapshot = caller.authenticated.as_ref()?;
+        let state = self.local();
         snapshot
-            .credential(&caller.authority)
-            .filter(|_| self.local().rules().checks_credentials())
+            .credential(&caller.authority, &state)
+            .filter(|_| state.rules().checks_credentials())
     }
 
     /// The caller as the issuer of a webhook or a job.

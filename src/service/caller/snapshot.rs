@@ -54,11 +54,24 @@ impl AuthSnapshot {
     }
 
     /// What a write by this caller is checked against when it is applied.
-    pub(crate) fn credential(&self, authority: &Authority) -> Option<Credential> {
+    pub(crate) fn credential(&self, authority: &Authority, current: &State) -> Option<Credential> {
         match authority {
             Authority::Full => Some(Credential::of_shared_secret(self.shared_secret.as_deref())),
             Authority::Key(_) => self.key.as_ref().map(Credential::of_key),
-            _ => self.user.as_deref().map(Credential::of_account),
+            _ => {
+                let checked = self.user.as_ref()?;
+
+                // Checking a password can upgrade its hash, which must not count as a new password.
+                let user = authority.account().and_then(|name| current.users.get(name));
+                let upgraded = user.filter(|user| has_upgraded_hash(checked, user));
+                Some(Credential::of_account(upgraded.unwrap_or(checked)))
+            }
         }
     }
+}
+
+/// An upgrade keeps the old credential beside the stronger one, whereas a new password replaces both.
+fn has_upgraded_hash(before: &User, after: &User) -> bool {
+    let old = before.verifier.strongest();
+    before.created == after.created && after.verifier.credential(old.hash()) == Some(old)
 }
