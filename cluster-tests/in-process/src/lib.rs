@@ -22,6 +22,7 @@ mod key_holders;
 mod limited_administrators;
 mod lost_groups;
 mod optional_bodies;
+mod password_changes;
 mod patches;
 mod privacy_lists;
 mod retraction;

@@ -11,6 +11,7 @@ use actix_web::{HttpRequest, HttpResponse};
 use hearth_service::oidc::{SELF_SERVICE_PAGE, Settings};
 use hearth_service::properties::OIDC_REQUIRED_FOR_ADMINS;
 use hearth_service::{Caller, Operator, Service, ServiceError};
+use hearth_state::Refusal;
 use maud::{Markup, html};
 
 use super::table::SITE;
@@ -195,22 +196,24 @@ impl Console {
 
         // The password of a throttled client is not checked.
         let throttle = &self.service.login_throttle;
-        let operator = match throttle.retry_after(client.address, Some(name)) {
+        let verified = match throttle.retry_after(client.address, Some(name)) {
             Some(_) => None,
             None => {
                 self.verify_operator(name, form.get("password"), client)
                     .await?
             }
         };
-        let Some(operator) = operator else {
+        let Some((operator, caller)) = verified else {
             return Err(self.refuse_login(name, client).await);
         };
 
-        let caller = Caller::operator(&operator, client.address, VIA);
-        let name = operator.name;
-        match self.service.auth.begin_login(&caller, name.clone()).await {
+        let auth = &self.service.auth;
+        match auth.begin_login(&caller, operator.name.clone()).await {
             // Without a quorum the login cannot be replicated, so it is read-only and local.
-            Err(ServiceError::Unavailable(_)) => Ok(self.begin_local_login(name)?),
+            Err(ServiceError::Unavailable(_)) => Ok(self.begin_local_login(operator.name)?),
+            Err(ServiceError::Refused(Refusal::CredentialsRevoked)) => {
+                Err(self.refuse_login(name, client).await)
+            }
             begun => Ok(begun?),
         }
     }
@@ -233,21 +236,28 @@ impl Console {
         PageError::new(StatusCode::UNAUTHORIZED, text)
     }
 
+    /// The caller carries the credentials that were checked. A change of the password ends all logins, and
+    /// this way also refuses one that is still on its way to the log.
     async fn verify_operator(
         &self,
         name: &str,
         password: &str,
         client: &Client,
-    ) -> Result<Option<Operator>, PageError> {
+    ) -> Result<Option<(Operator, Caller)>, PageError> {
         let state = match self.service.read().await {
             Ok(state) => state,
             Err(_) => self.service.local(),
         };
 
         let auth = &self.service.auth;
-        Ok(auth
+        let operator = auth
             .verify_operator(&state, (name, password), client.address)
-            .await?)
+            .await?;
+
+        Ok(operator.map(|operator| {
+            let caller = Caller::operator(&operator, client.address, VIA);
+            (operator, auth.authenticated(caller, &state))
+        }))
     }
 }
 
