@@ -69,16 +69,11 @@ impl GeneratedSecrets {
     }
 }
 
-/// Bootstraps the data directory. If it is already initialized, only replaces a missing cluster
-/// key.
+/// Bootstraps a data directory that is not initialized yet. It continues after an interrupted start.
 ///
 /// # Errors
 /// The secrets cannot be generated or stored, or the log cannot be written.
 pub(crate) async fn initialize(backend: &Backend, options: StartOptions) -> Result<(), StartError> {
-    if domain::is_initialized(&backend.reads.local()) {
-        return ensure_cluster_key(backend).await;
-    }
-
     let generated = load_or_generate_secrets(&backend.config.data_dir, &options)
         .map_err(|error| bootstrap_error(&format!("{SECRETS_FILE}: {error}")))?;
     let password = options
@@ -137,18 +132,6 @@ async fn seed_properties(backend: &Backend, secret: &Secret) -> Result<(), Start
 
 fn bootstrap_error(error: &dyn std::fmt::Display) -> StartError {
     StartError::Bootstrap(error.to_string())
-}
-
-/// Generates a cluster key if there is none. In format 1 it was a property that an administrator
-/// could delete.
-async fn ensure_cluster_key(backend: &Backend) -> Result<(), StartError> {
-    let state = backend.reads.local();
-    if state.rules().hides_cluster_key() && state.properties.cluster_key().is_empty() {
-        let key = ids::random_secret().map_err(|error| bootstrap_error(&error))?;
-        let seeds = vec![(stored::CLUSTER_KEY.into(), key)];
-        propose(backend, Command::Properties(stored::Command::Seed(seeds))).await?;
-    }
-    Ok(())
 }
 
 async fn propose(backend: &Backend, command: Command) -> Result<(), ServiceError> {
