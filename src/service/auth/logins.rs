@@ -30,6 +30,8 @@ pub struct ScramCredentials {
     pub account: Credential,
     /// Those of the account's login tokens, with their ids.
     pub tokens: Vec<(u64, Credential)>,
+    /// When the account was created. `None` for a decoy.
+    pub account_created: Option<Timestamp>,
 }
 
 impl ScramCredentials {
@@ -42,9 +44,22 @@ impl ScramCredentials {
 
 impl From<Credential> for ScramCredentials {
     fn from(account: Credential) -> Self {
-        let tokens = Vec::new();
-        Self { account, tokens }
+        Self {
+            account,
+            tokens: Vec::new(),
+            account_created: None,
+        }
     }
+}
+
+/// The result of verifying the password of an XMPP client.
+#[derive(Clone, Copy, Debug)]
+pub struct PasswordCheck {
+    pub verdict: Verdict,
+    /// The id of the login token that the password is.
+    pub login_token: Option<u64>,
+    /// When the account that the password was checked against was created.
+    pub account_created: Option<Timestamp>,
 }
 
 impl AuthManager {
@@ -137,6 +152,7 @@ impl AuthManager {
         Ok(ScramCredentials {
             account,
             tokens: tokens.collect(),
+            account_created: state.users.get(name).map(|user| user.created),
         })
     }
 
@@ -182,7 +198,6 @@ impl AuthManager {
     }
 
     /// Verifies the password of an XMPP client. It takes just as long if there is no such account.
-    /// Also returns the id of the login token that the password is.
     ///
     /// # Errors
     /// [`ServiceError::Overloaded`], or the cluster is unavailable.
@@ -190,13 +205,29 @@ impl AuthManager {
         &self,
         name: &str,
         password: Secret,
-    ) -> Result<(Verdict, Option<u64>), ServiceError> {
+    ) -> Result<PasswordCheck, ServiceError> {
         let state = self.backend.read().await?;
         let user = Localpart::parse(name).ok();
-        if let Some(id) = user.and_then(|user| login_tokens::find(&state, &user, &password)) {
-            return Ok((Verdict::Accepted, Some(id)));
+        let login_token = user.and_then(|user| login_tokens::find(&state, &user, &password));
+        let mut verdict = match login_token {
+            Some(_) => Verdict::Accepted,
+            None => self.check_password(&state, name, password).await?,
+        };
+
+        // The first login of a directory user creates the account, so only a later state has it.
+        let mut account_created = state.users.get(name).map(|user| user.created);
+        if verdict == Verdict::Accepted && account_created.is_none() {
+            let state = self.backend.local();
+            let provisioned = state.users.get(name).filter(|user| user.entry.is_some());
+            account_created = provisioned.map(|user| user.created);
+            verdict = account_created.is_some().into();
         }
-        Ok((self.check_password(&state, name, password).await?, None))
+
+        Ok(PasswordCheck {
+            verdict,
+            login_token,
+            account_created,
+        })
     }
 
     /// Verifies a password against this state. An account that has only a weak hash gets a hash

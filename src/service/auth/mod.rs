@@ -17,7 +17,7 @@ pub(crate) mod permissions;
 use std::sync::Arc;
 
 use self::credentials::CredentialCache;
-pub use self::logins::ScramCredentials;
+pub use self::logins::{PasswordCheck, ScramCredentials};
 use crate::ldap::LdapManager;
 use crate::{Backend, ServiceError};
 

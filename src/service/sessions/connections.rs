@@ -60,6 +60,16 @@ impl SessionManager {
         connection: &Connection,
     ) -> Result<u64, ServiceError> {
         let state = self.backend.local();
+
+        // The command would be refused too, but only after it has cost another account its session.
+        if let Some(created) = connection.account_created {
+            let name = jid.bare.local_name(self.backend.domain());
+            let account = name.and_then(|name| state.users.get(name));
+            if account.is_none_or(|user| user.created != created) {
+                return Err(Refusal::UserNotFound(jid.bare.to_string()).into());
+            }
+        }
+
         let keeps_old = properties::CONFLICT_LIMIT.get(&state) == REFUSE_NEW_SESSION;
         if let Some(old) = state.sessions.get(&jid).filter(|_| !keeps_old) {
             self.replace_session(old).await;

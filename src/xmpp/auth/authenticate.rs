@@ -11,6 +11,7 @@ use hearth_base::telemetry::metrics::Bound;
 use hearth_base::telemetry::metrics::xmpp::LOGINS;
 use hearth_service::Service;
 use hearth_service::ldap::Verdict;
+use hearth_state::devices::Device;
 use hearth_xml::ns;
 use hearth_xml::{Element, StreamCondition, StreamError, before_login};
 use tokio::time::Instant;
@@ -18,7 +19,7 @@ use uuid::Uuid;
 
 use super::bind2::PostAuthResult;
 use super::negotiation::{BIND_TIMEOUT, LOGIN_TIMEOUT, Negotiation, PostAuth, with_deadline};
-use super::{HashUpgrade, InlineRequest, Login, SaslAction, SaslOffer};
+use super::{HashUpgrade, InlineRequest, Login, SaslAction, SaslFailure, SaslOffer};
 use crate::connection::channel::StreamEnd;
 use crate::csi;
 use crate::register;
@@ -40,11 +41,13 @@ impl Negotiation<'_> {
         loop {
             let element = self.next_sasl_element(&mut is_registering).await?;
             let mut action = login.receive(&element);
-            self.perform_lookups(&mut login, &mut name, &mut action)
-                .await;
+            while let Some(next) = self.look_up(&mut login, &mut name, &mut action).await {
+                action = next;
+            }
 
             if let SaslAction::Done(user, success) = action {
                 self.login_token = login.login_token;
+                self.account_created = login.account_created;
                 let request = login.request.take();
                 match self.complete_login(user, success, request).await? {
                     Ok(post_auth) => return Ok(post_auth),
@@ -89,34 +92,6 @@ impl Negotiation<'_> {
         }
     }
 
-    /// Advances `action` through the state machine's lookups, until it is a response to the client.
-    async fn perform_lookups(
-        &mut self,
-        login: &mut Login,
-        name: &mut String,
-        action: &mut SaslAction,
-    ) {
-        loop {
-            let reads_credentials = matches!(
-                action,
-                SaslAction::LookUpCredentials { .. }
-                    | SaslAction::VerifyPassword { .. }
-                    | SaslAction::LookUpTokens { .. }
-            );
-            let Some(next) = self.look_up(login, name, action).await else {
-                return;
-            };
-
-            // By the time the client binds a resource, another account may have this name. The
-            // creation time tells the two apart.
-            if reads_credentials {
-                let state = self.server.service.local();
-                self.account_created = state.users.get(name).map(|user| user.created);
-            }
-            *action = next;
-        }
-    }
-
     /// Sends the SASL success, with the results of any inline requests.
     async fn complete_login(
         &mut self,
@@ -124,6 +99,11 @@ impl Negotiation<'_> {
         success: Element,
         request: Option<Box<InlineRequest>>,
     ) -> Result<PostAuthResult, StreamEnd> {
+        // Hashing a password takes time, and a SCRAM client can delay its proof.
+        if !self.is_same_account(&self.server.service.local(), &user) {
+            return Ok(Err(SaslFailure::NotAuthorized));
+        }
+
         let outcome = match request {
             Some(request) => {
                 let deadline = self.accepted_at + BIND_TIMEOUT;
@@ -259,13 +239,13 @@ impl Negotiation<'_> {
             return login.throttled();
         }
 
-        let Ok((verdict, token)) = self.server.service.auth.verify_user(name, password).await
-        else {
+        let Ok(check) = self.server.service.auth.verify_user(name, password).await else {
             return login.unavailable();
         };
 
-        login.login_token = token;
-        match verdict {
+        login.login_token = check.login_token;
+        login.account_created = check.account_created;
+        match check.verdict {
             Verdict::Accepted => login.password(true),
             Verdict::Rejected => login.password(false),
             Verdict::PasswordExpired => login.password_expired(),
@@ -278,10 +258,21 @@ impl Negotiation<'_> {
             return login.throttled();
         }
 
-        match self.server.service.devices.tokens(name, device).await {
-            Ok(tokens) => login.tokens(&tokens, Timestamp::now()),
-            Err(_) => login.unavailable(),
-        }
+        let service = &self.server.service;
+        let Ok(mut tokens) = service.devices.tokens(name, device).await else {
+            return login.unavailable();
+        };
+
+        // This state may be newer than the tokens. Those that it still has belong to its account.
+        let state = service.local();
+        let device = state.devices.get(name, device);
+        tokens.retain(|(token, _)| {
+            let mut current = device.into_iter().flat_map(Device::tokens);
+            current.any(|current| current.number == token.number)
+        });
+
+        login.account_created = state.users.get(name).map(|user| user.created);
+        login.tokens(&tokens, Timestamp::now())
     }
 
     /// Whether logins are throttled after recent failures for this username or address.

@@ -88,15 +88,16 @@ impl Negotiation<'_> {
         success: Element,
         device: Option<DeviceLogin>,
     ) -> Result<PostAuthResult, StreamEnd> {
+        if let Err(error) = self.record_device(&user, device.clone(), None).await {
+            return Ok(Err(sasl_failure(&error)));
+        }
+
         // Kept, so that the session that is bound next is associated with the device.
-        self.device = device.clone().map(|login| DeviceLogin {
+        self.device = device.map(|login| DeviceLogin {
             presented: None,
             issued: None,
             ..login
         });
-        if let Err(error) = self.record_device(&user, device, None).await {
-            return Ok(Err(sasl_failure(&error)));
-        }
 
         let success = with_authorization_identifier(success, self.bare_jid_of(&user));
         self.channel.set_limits(&Limits::AFTER_LOGIN);
@@ -125,7 +126,9 @@ impl Negotiation<'_> {
 
         // A device that binds a new session has abandoned its earlier one.
         let earlier = device_id.and_then(|id| service.devices.session_of_device(&user, id));
-        if let Some(earlier) = earlier.filter(|earlier| earlier.jid != jid) {
+        if let Some(earlier) = earlier.filter(|earlier| earlier.jid != jid)
+            && self.is_same_account(&service.local(), &user)
+        {
             service.sessions.replace_session(&earlier).await;
         }
 
@@ -228,8 +231,16 @@ impl Negotiation<'_> {
         let Some(login) = device else {
             return Ok(());
         };
-        let devices = &self.server.service.devices;
-        devices.record_device_login(user, login, session).await
+        let service = &self.server.service;
+        let devices = &service.devices;
+        devices.record_device_login(user, login, session).await?;
+
+        // The command identifies the account only by its name. If it has stored a token for another
+        // account, the client must not learn the secret.
+        if !self.is_same_account(&service.local(), user) {
+            return Err(Refusal::UserNotFound(user.to_string()).into());
+        }
+        Ok(())
     }
 
     fn bare_jid_of(&self, user: &Localpart) -> String {

@@ -34,6 +34,7 @@ mod tests;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 use hearth_base::secrets::{Credential, ScramHash, Secret};
 use hearth_base::userref;
@@ -104,6 +105,8 @@ pub(crate) struct Login {
     pub request: Option<Box<InlineRequest>>,
     /// The login token that the client has used instead of the account's password.
     pub login_token: Option<u64>,
+    /// When the account was created, in the state that the credentials of this attempt come from.
+    pub account_created: Option<Timestamp>,
     step: SaslState,
 }
 
@@ -143,6 +146,7 @@ impl Login {
             profile: Profile::Core,
             request: None,
             login_token: None,
+            account_created: None,
             step: SaslState::NewAttempt,
         }
     }
@@ -163,6 +167,7 @@ impl Login {
             self.profile = profile;
             self.request = None;
             self.login_token = None;
+            self.account_created = None;
         }
 
         let next = match (element.name(), step) {
@@ -198,6 +203,8 @@ impl Login {
         let SaslState::CredentialLookup(first, account) = std::mem::take(&mut self.step) else {
             return self.unavailable();
         };
+        self.account_created = credentials.account_created;
+
         let (exchange, challenge) =
             ScramExchange::begin(first, credentials, &STANDARD.encode(nonce));
         self.step = SaslState::ScramProof(exchange, account);
@@ -401,7 +408,9 @@ impl Login {
 
     /// Fails the current attempt.
     pub(crate) fn fail(&mut self, failure: SaslFailure) -> SaslAction {
+        self.step = SaslState::NewAttempt;
         self.failures += 1;
+
         let element = failure.to_element(self.profile);
         if self.failures < MAX_FAILURES {
             return SaslAction::Send(element);

@@ -13,6 +13,7 @@ use hearth_base::guests::is_guest;
 use hearth_base::ids;
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_service::Service;
+use hearth_state::State;
 use hearth_state::devices::DeviceLogin;
 use hearth_xml::ns;
 use hearth_xml::{
@@ -120,6 +121,12 @@ impl Negotiation<'_> {
             PostAuth::AwaitBind(user) => self.bind_or_resume(user).await,
             PostAuth::SessionReady(start) => Ok(start),
         }
+    }
+
+    /// Whether `user` still names the account that the client has authenticated as. That account may
+    /// have been deleted or renamed since, and another one given its name. A guest has none.
+    pub(crate) fn is_same_account(&self, state: &State, user: &Localpart) -> bool {
+        state.users.get(user).map(|user| user.created) == self.account_created
     }
 
     /// Whose share of memory the large stanzas of this connection count against: the account's, or

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use hearth_base::jid::Localpart;
 use hearth_state::sessions::Activity;
-use hearth_xml::{Element, StreamError};
+use hearth_xml::{Element, StreamCondition, StreamError};
 
 use super::negotiation::{Negotiation, no_quorum_error};
 use crate::session::clients::Client;
@@ -48,6 +48,10 @@ impl Negotiation<'_> {
         // The session may move during the lookup.
         for _ in 0..LOOKUP_ATTEMPTS {
             let state = service.read().await.map_err(|_| no_quorum_error())?;
+            if !self.is_same_account(&state, user) {
+                return Err(StreamCondition::NotAuthorized.into());
+            }
+
             // The id is not a secret, so only the authenticated user's own sessions are searched.
             let mut sessions = state.sessions.of(user);
             let Some(session) = sessions.find(|session| session.serial == id.serial) else {

@@ -9,6 +9,7 @@
 //! model       says what everybody may do
 //! endpoints   checks that every write endpoint is drawn, or listed with a reason
 //! examples    shrunk sequences that once failed
+//! logins      XMPP logins whose account is replaced, or that follow a failed attempt
 //! ```
 //!
 //! `HEARTH_TEST_SEED` selects the sequences, and `HEARTH_ACCESS_CASES` says how many there are.
@@ -16,6 +17,7 @@
 mod endpoints;
 mod examples;
 mod generator;
+mod logins;
 mod model;
 mod observer;
 mod operation;
