@@ -161,7 +161,12 @@ impl Session {
     }
 
     /// Closes the connection while the session is handed over or ended.
-    async fn stop(self, mut connection: Option<Connection>, progress: InFlight, stop: StreamEnd) {
+    async fn stop(
+        self,
+        mut connection: Option<Connection>,
+        mut progress: InFlight,
+        stop: StreamEnd,
+    ) {
         let close = async {
             if let Some(connection) = &mut connection {
                 connection.channel.close(&stop).await;
@@ -169,7 +174,10 @@ impl Session {
         };
         let end = async {
             match self.client.departure.get().is_some() {
-                true => self.hand_over(progress).await,
+                true => {
+                    progress.requeue_skipped();
+                    self.hand_over(progress).await;
+                }
                 false => self.end(progress).await,
             }
         };

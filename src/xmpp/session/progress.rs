@@ -8,7 +8,7 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::Instant;
 
 use crate::delivery::backlog::{Backlog, BacklogPart};
-use crate::delivery::outbox::{Amount, Outgoing};
+use crate::delivery::outbox::{Amount, Item, Outgoing};
 use crate::delivery::submission::Submission;
 use crate::pubsub::interest::Interest;
 use crate::sm::{BULK_MAX, StreamManagement};
@@ -123,6 +123,31 @@ impl InFlight {
             None => {
                 self.archived_written += u64::from(outgoing.is_archived);
                 Ok(())
+            }
+        }
+    }
+
+    /// Records an offline message that is left out, and returns how many messages the client confirms by that.
+    ///
+    /// The state has counted the message as sent, so it must count as received too. That has to wait
+    /// for the messages in front of it, because the state applies the count to the oldest ones.
+    pub(crate) fn skip(&mut self, message: u64) -> u64 {
+        match &mut self.management {
+            Some(management) => u64::from(management.skip(message)),
+            None => {
+                self.archived_written += 1;
+                0
+            }
+        }
+    }
+
+    /// Returns the skipped messages that do not count as received yet to the backlog. A handover
+    /// transfers them with it, and the new node skips them again.
+    pub(crate) fn requeue_skipped(&mut self) {
+        if let Some(management) = &mut self.management {
+            let skipped = management.take_skipped();
+            if !skipped.is_empty() {
+                self.backlog.put_back(Item::Offline(skipped));
             }
         }
     }

@@ -15,6 +15,13 @@ use crate::muc::history::load_history;
 const STANZAS_PER_FLUSH: usize = 100;
 const BYTES_PER_FLUSH: usize = 64 << 10;
 
+/// One element of a part of the backlog.
+enum Loaded {
+    Stanza(Outgoing),
+    /// The number of an offline message that is erased, hidden or lost.
+    Skipped(u64),
+}
+
 /// What has been written since the last flush.
 #[derive(Default)]
 struct Unflushed {
@@ -46,7 +53,15 @@ impl Session {
         let mut unflushed = Unflushed::default();
 
         while let Some(part) = progress.next(is_detached) {
-            for outgoing in self.load_part(part, &mut progress.backlog).await? {
+            for loaded in self.load_part(part, &mut progress.backlog).await? {
+                let outgoing = match loaded {
+                    Loaded::Stanza(outgoing) => outgoing,
+                    Loaded::Skipped(message) => {
+                        self.client.confirm(progress.skip(message));
+                        continue;
+                    }
+                };
+
                 if let Some(channel) = &mut channel {
                     let to = outgoing.is_addressed.then_some(&*own_jid);
                     channel.put_stanza(&outgoing.stanza, to);
@@ -81,14 +96,14 @@ impl Session {
         &self,
         part: BacklogPart,
         backlog: &mut Backlog,
-    ) -> Result<impl Iterator<Item = Outgoing> + use<>, StreamEnd> {
+    ) -> Result<impl Iterator<Item = Loaded> + use<>, StreamEnd> {
         // A single stanza is kept apart, so that it needs no allocation.
         let (single, page) = match part {
             BacklogPart::Stanza(one) => (Some(one), Vec::new()),
             BacklogPart::History(mut messages) => {
                 let loaded = load_history(self.service(), &mut messages).await?;
                 backlog.put_back(Item::History(messages));
-                (None, loaded)
+                (None, loaded.into_iter().map(Loaded::Stanza).collect())
             }
             BacklogPart::Offline(mut messages) => {
                 let loaded = self.load_offline_messages(&mut messages).await?;
@@ -97,22 +112,28 @@ impl Session {
             }
             BacklogPart::Notification(one) => (self.notification(one).await?, Vec::new()),
         };
-        Ok(single.into_iter().chain(page))
+        Ok(single.map(Loaded::Stanza).into_iter().chain(page))
     }
 
     /// Loads the next offline messages from the archive, and removes them from `messages`.
     async fn load_offline_messages(
         &self,
         messages: &mut Vec<u64>,
-    ) -> Result<Vec<Outgoing>, StreamError> {
+    ) -> Result<Vec<Loaded>, StreamError> {
+        let mut taken = messages.clone();
         let page = archive::read_next(self.service(), messages).await?;
+        taken.truncate(taken.len() - messages.len());
 
         let state = self.service().local();
         let ids = self.service().archive.ids(&state);
-        let outgoing = |(id, archived)| {
-            let message = delayed(id, &archived, &ids);
-            Outgoing::archived(message.into())
+        let mut found = page.into_iter().peekable();
+        let load = |id| match found.next_if(|(next, _)| *next == id) {
+            Some((_, archived)) => {
+                let message = delayed(id, &archived, &ids);
+                Loaded::Stanza(Outgoing::archived(message.into()))
+            }
+            None => Loaded::Skipped(id),
         };
-        Ok(page.into_iter().map(outgoing).collect())
+        Ok(taken.into_iter().map(load).collect())
     }
 }

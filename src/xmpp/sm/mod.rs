@@ -46,6 +46,15 @@ pub(crate) struct StreamCounters {
     pub acked: u32,
 }
 
+/// An offline message that was not sent, because the archive no longer has it.
+#[derive(Debug)]
+struct Skipped {
+    /// Its number in the archive.
+    message: u64,
+    /// The `h` value that acknowledges all stanzas in front of it.
+    due_at: u32,
+}
+
 /// The state of a stream on which the client has enabled acknowledgements.
 #[derive(Debug)]
 pub(crate) struct StreamManagement {
@@ -54,6 +63,8 @@ pub(crate) struct StreamManagement {
     pub is_resumable: bool,
     /// The unacknowledged stanzas, oldest first.
     unacked: VecDeque<Outgoing>,
+    /// The skipped messages that have unacknowledged stanzas in front of them, oldest first.
+    skipped: VecDeque<Skipped>,
     bytes: usize,
     /// Their memory, as it was last measured.
     memory: Charge,
@@ -79,6 +90,7 @@ impl StreamManagement {
             base,
             is_resumable: matches!(resume, Some("true" | "1")),
             unacked: VecDeque::new(),
+            skipped: VecDeque::new(),
             bytes: 0,
             memory: Part::Sessions.charge(),
             measured_bytes: 0,
@@ -120,6 +132,7 @@ impl StreamManagement {
             measured_bytes: 0,
             examined: unacked.len(),
             unacked,
+            skipped: VecDeque::new(),
             acked: counts.acked,
             is_ack_requested: false,
             unexamined_since: None,
@@ -155,6 +168,29 @@ impl StreamManagement {
             return Ok(());
         }
         Err(too_many_unacked())
+    }
+
+    /// Records an offline message that is left out. It counts as acknowledged together with the stanzas
+    /// in front of it. Returns whether it does so at once, because there are none.
+    pub(crate) fn skip(&mut self, message: u64) -> bool {
+        if self.unacked.is_empty() {
+            return true;
+        }
+
+        let due_at = self.send_count();
+        self.skipped.push_back(Skipped { message, due_at });
+        false
+    }
+
+    /// Removes the skipped messages that do not count as acknowledged yet.
+    pub(crate) fn take_skipped(&mut self) -> Vec<u64> {
+        self.skipped.drain(..).map(|one| one.message).collect()
+    }
+
+    /// The `h` value that acknowledges everything that was sent.
+    fn send_count(&self) -> u32 {
+        let unacked = u32::try_from(self.unacked.len()).unwrap_or(u32::MAX);
+        self.acked.wrapping_add(unacked)
     }
 
     /// Whether [`Self::sent`] would accept a stanza of this size.
@@ -215,7 +251,7 @@ impl StreamManagement {
     }
 
     /// Handles the client's acknowledgement of `received` stanzas. Returns how many of the newly
-    /// acknowledged ones are archived messages.
+    /// acknowledged ones are archived messages, including the skipped ones.
     ///
     /// # Errors
     /// The client acknowledges more stanzas than were sent.
@@ -226,6 +262,7 @@ impl StreamManagement {
             return Err(self.count_too_high(received));
         }
 
+        let skipped = self.release_skipped(newly_acked);
         self.acked = received;
         self.is_ack_requested = false;
         if newly_acked > 0 {
@@ -235,7 +272,18 @@ impl StreamManagement {
         let archived = self.release(newly_acked);
         self.examined = self.examined.saturating_sub(newly_acked);
         self.unexamined_since = (self.examined < self.unacked.len()).then(Instant::now);
-        Ok(archived)
+        Ok(archived + skipped)
+    }
+
+    /// Drops the skipped messages that have at most `count` unacknowledged stanzas in front of them.
+    /// Returns how many there were.
+    fn release_skipped(&mut self, count: usize) -> u64 {
+        let is_due = |one: &Skipped| one.due_at.wrapping_sub(self.acked) as usize <= count;
+        let due = self.skipped.partition_point(is_due);
+
+        self.skipped.drain(..due);
+        self.skipped.shrink_to(2 * self.skipped.len());
+        due as u64
     }
 
     /// Drops the oldest `count` unacknowledged stanzas. Returns how many were archived messages.
@@ -252,10 +300,9 @@ impl StreamManagement {
     }
 
     fn count_too_high(&self, received: u32) -> StreamError {
-        let unacked = u32::try_from(self.unacked.len()).unwrap_or(u32::MAX);
         let detail = Element::new("handled-count-too-high", ns::SM)
             .with_attr("h", received.to_string())
-            .with_attr("send-count", self.acked.wrapping_add(unacked).to_string());
+            .with_attr("send-count", self.send_count().to_string());
         StreamError::new(StreamCondition::UndefinedCondition)
             .with_detail(detail)
             .with_text("the client acknowledged more stanzas than were sent")
@@ -362,6 +409,23 @@ mod tests {
         assert!(management.acknowledge(4).is_err());
         assert_eq!(management.acknowledge(3), Ok(1));
         assert!(!management.should_request_ack());
+    }
+
+    #[test]
+    fn a_skipped_message_is_acknowledged_with_the_stanzas_in_front_of_it() {
+        let mut management = enabled(0);
+        management.acked = u32::MAX;
+        assert!(management.skip(1));
+
+        management.sent(stanza(true)).unwrap();
+        assert!(!management.skip(3));
+        management.sent(stanza(true)).unwrap();
+        assert!(!management.skip(5));
+
+        assert_eq!(management.acknowledge(u32::MAX), Ok(0));
+        assert_eq!(management.acknowledge(0), Ok(2));
+        assert_eq!(management.take_skipped(), [5]);
+        assert_eq!(management.acknowledge(1), Ok(1));
     }
 
     #[test]

@@ -13,6 +13,7 @@ mod moderation;
 mod read_state;
 mod reading;
 mod recording;
+mod redelivery;
 mod retention_delay;
 mod retention_model;
 mod sending;
