@@ -87,6 +87,11 @@ impl Submission {
         if self.in_flight.is_none() {
             self.in_flight = self.propose_queued(service, jid, serial);
         }
+        self.wait_for_batch().await
+    }
+
+    /// Waits for the outcome of the batch in flight. Never returns if there is none. Cancel safe.
+    async fn wait_for_batch(&mut self) -> Result<(), ServiceError> {
         let Some(batch) = &mut self.in_flight else {
             return std::future::pending().await;
         };
@@ -95,6 +100,11 @@ impl Submission {
         let committed = poll_fn(|cx| batch.proposal.as_mut().poll(cx)).await;
         if committed.is_err() {
             self.failed = self.first();
+
+            // The state keeps only the number of the last message, and `<failed h=…/>` reports all up
+            // to it as handled. Committing a later message would therefore cover the failed ones.
+            self.queued.clear();
+            self.bytes = 0;
         }
         self.in_flight = None;
         committed
@@ -116,5 +126,35 @@ impl Submission {
             first,
             proposal: Box::pin(proposal),
         })
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use hearth_state::messages::Handling;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn nothing_is_left_to_propose_behind_a_failed_batch() {
+        let mut submission = Submission {
+            in_flight: Some(ProposedBatch {
+                first: 3,
+                proposal: Box::pin(async { Err(ServiceError::Overloaded) }),
+            }),
+            ..Submission::default()
+        };
+        submission.push(NewMessage {
+            number: 4,
+            to: Jid::parse("bob@example.org").unwrap(),
+            stanza: "<message/>".into(),
+            handling: Handling::default(),
+            room: None,
+        });
+
+        assert!(submission.wait_for_batch().await.is_err());
+        assert!(submission.is_empty());
+        assert_eq!(submission.first(), Some(3));
     }
 }
