@@ -210,7 +210,7 @@ mod tests {
             "max": "500.00 ms",
             "maxDate": 65_000,
         });
-        let rows = summaries(&serde_json::from_value(history).unwrap());
-        assert_eq!(json!(rows), json!([row]));
+        let history = serde_json::from_value(history).unwrap();
+        assert_eq!(json!(summaries(&history)), json!([row]));
     }
 }
