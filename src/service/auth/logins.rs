@@ -14,7 +14,7 @@ use hearth_state::users::{Command as Users, HashUpgrade, User};
 use hearth_state::{Command, State};
 use tokio::time::timeout;
 
-use super::AuthManager;
+use super::{AuthManager, LoginProof, ProvedSecret};
 use crate::backend::Request;
 use crate::ldap::Verdict;
 use crate::properties::{CHANNEL_BINDING, SCRAM_SHA_256_ALWAYS};
@@ -30,8 +30,8 @@ pub struct ScramCredentials {
     pub account: Credential,
     /// Those of the account's login tokens, with their ids.
     pub tokens: Vec<(u64, Credential)>,
-    /// When the account was created. `None` for a decoy.
-    pub account_created: Option<Timestamp>,
+    /// The account that they belong to. `None` for a decoy.
+    pub owner: Option<Arc<User>>,
 }
 
 impl ScramCredentials {
@@ -47,19 +47,17 @@ impl From<Credential> for ScramCredentials {
         Self {
             account,
             tokens: Vec::new(),
-            account_created: None,
+            owner: None,
         }
     }
 }
 
 /// The result of verifying the password of an XMPP client.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct PasswordCheck {
     pub verdict: Verdict,
-    /// The id of the login token that the password is.
-    pub login_token: Option<u64>,
-    /// When the account that the password was checked against was created.
-    pub account_created: Option<Timestamp>,
+    /// What the password was checked against.
+    pub proof: LoginProof,
 }
 
 impl AuthManager {
@@ -152,7 +150,7 @@ impl AuthManager {
         Ok(ScramCredentials {
             account,
             tokens: tokens.collect(),
-            account_created: state.users.get(name).map(|user| user.created),
+            owner: state.users.get(name).cloned(),
         })
     }
 
@@ -214,20 +212,22 @@ impl AuthManager {
             None => self.check_password(&state, name, password).await?,
         };
 
-        // The first login of a directory user creates the account, so only a later state has it.
-        let mut account_created = state.users.get(name).map(|user| user.created);
-        if verdict == Verdict::Accepted && account_created.is_none() {
-            let state = self.backend.local();
-            let provisioned = state.users.get(name).filter(|user| user.entry.is_some());
-            account_created = provisioned.map(|user| user.created);
-            verdict = account_created.is_some().into();
+        // The login of a directory user can create the account or sync its entry, so only a later
+        // state has the account that the directory has accepted.
+        let checked = state.users.get(name);
+        let later = self.backend.local();
+        let synced = later.users.get(name).filter(|user| {
+            user.entry.is_some() && checked.is_none_or(|checked| checked.created == user.created)
+        });
+
+        let account = synced.or(checked).cloned();
+        if verdict == Verdict::Accepted && account.is_none() {
+            verdict = Verdict::Rejected;
         }
 
-        Ok(PasswordCheck {
-            verdict,
-            login_token,
-            account_created,
-        })
+        let secret = ProvedSecret::password_or(login_token);
+        let proof = LoginProof { account, secret };
+        Ok(PasswordCheck { verdict, proof })
     }
 
     /// Verifies a password against this state. An account that has only a weak hash gets a hash

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! logins           user authentication: passwords, SCRAM credentials and hash upgrades
+//! proof            whether the credentials of an XMPP login are still valid
 //! credentials      authentication of API callers, and whether they may still read
 //! console_logins   login sessions of the console
 //! permissions      grants and revokes administrative permissions
@@ -13,11 +14,13 @@ pub(crate) mod credentials;
 mod lockouts;
 mod logins;
 pub(crate) mod permissions;
+mod proof;
 
 use std::sync::Arc;
 
 use self::credentials::CredentialCache;
 pub use self::logins::{PasswordCheck, ScramCredentials};
+pub use self::proof::{LoginProof, ProvedSecret};
 use crate::ldap::LdapManager;
 use crate::{Backend, ServiceError};
 

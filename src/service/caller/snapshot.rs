@@ -70,8 +70,10 @@ impl AuthSnapshot {
     }
 }
 
+/// Whether the account has the same password hash as before, or an upgrade of it.
+///
 /// An upgrade keeps the old credential beside the stronger one, whereas a new password replaces both.
-fn has_upgraded_hash(before: &User, after: &User) -> bool {
+pub(crate) fn has_upgraded_hash(before: &User, after: &User) -> bool {
     let old = before.verifier.strongest();
     before.created == after.created && after.verifier.credential(old.hash()) == Some(old)
 }

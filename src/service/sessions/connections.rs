@@ -5,7 +5,6 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hearth_base::clock::Timestamp;
 use hearth_base::jid::{Jid, Localpart};
 use hearth_state::devices::DeviceLogin;
 use hearth_state::sessions::{
@@ -15,6 +14,7 @@ use hearth_state::{Command, Refusal, Reply, State};
 use tokio::time::{Instant, sleep};
 
 use super::SessionManager;
+use crate::auth::LoginProof;
 use crate::backend::Request;
 use crate::{ServiceError, properties};
 
@@ -37,10 +37,7 @@ pub struct Connection {
     pub carbons: bool,
     /// The client's device, if it has identified one.
     pub device: Option<DeviceLogin>,
-    /// The login token that the client has authenticated with.
-    pub login_token: Option<u64>,
-    /// See [`NewSession::account_created`].
-    pub account_created: Option<Timestamp>,
+    pub proof: LoginProof,
 }
 
 impl SessionManager {
@@ -61,14 +58,8 @@ impl SessionManager {
     ) -> Result<u64, ServiceError> {
         let state = self.backend.local();
 
-        // The command would be refused too, but only after it has cost another account its session.
-        if let Some(created) = connection.account_created {
-            let name = jid.bare.local_name(self.backend.domain());
-            let account = name.and_then(|name| state.users.get(name));
-            if account.is_none_or(|user| user.created != created) {
-                return Err(Refusal::UserNotFound(jid.bare.to_string()).into());
-            }
-        }
+        // Checked first, so that revoked credentials cannot cost anybody their session.
+        self.check_proof(&jid, &connection.proof)?;
 
         let keeps_old = properties::CONFLICT_LIMIT.get(&state) == REFUSE_NEW_SESSION;
         if let Some(old) = state.sessions.get(&jid).filter(|_| !keeps_old) {
@@ -77,8 +68,9 @@ impl SessionManager {
 
         let incarnation = self.backend.incarnation().await?;
         let anonymous = jid.bare.is_guest();
+        let account = connection.proof.account.as_ref();
         let session = NewSession {
-            jid,
+            jid: jid.clone(),
             node: self.backend.node,
             incarnation,
             stream: connection.stream,
@@ -89,9 +81,9 @@ impl SessionManager {
             limit: u32::try_from(self.backend.config().xmpp.sessions_per_user).unwrap_or(u32::MAX),
             carbons: connection.carbons,
             device: connection.device.clone().map(Box::new),
-            login_token: connection.login_token,
-            account_created: connection
-                .account_created
+            login_token: connection.proof.login_token(),
+            account_created: account
+                .map(|user| user.created)
                 .filter(|_| state.rules().binds_authenticated_account()),
         };
 
@@ -108,11 +100,30 @@ impl SessionManager {
         };
 
         let request = Request::as_node(Command::Sessions(open));
-        match self.backend.execute_with_reply(request).await? {
-            Reply::Number(serial) => Ok(serial),
-            other => Err(ServiceError::Internal(format!(
-                "expected a serial number, got {other:?}"
-            ))),
+        let reply = self.backend.execute_with_reply(request).await?;
+        let Reply::Number(serial) = reply else {
+            return Err(ServiceError::Internal(format!(
+                "expected a serial number, got {reply:?}"
+            )));
+        };
+
+        // The command does not check the password, and a change may precede it in the log.
+        if let Err(refusal) = self.check_proof(&jid, &connection.proof) {
+            let close = Session::Close {
+                jid,
+                serial,
+                confirmed: 0,
+            };
+            self.execute_until_applied(close).await;
+            return Err(refusal.into());
+        }
+        Ok(serial)
+    }
+
+    fn check_proof(&self, jid: &Jid, proof: &LoginProof) -> Result<(), Refusal> {
+        match jid.bare.local_user(self.backend.domain()) {
+            Some(name) => proof.check(&self.backend.local(), &name),
+            None => Ok(()),
         }
     }
 

@@ -17,9 +17,9 @@ use hearth_xml::{Element, StreamCondition, StreamError, before_login};
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::bind2::PostAuthResult;
+use super::bind2::{PostAuthResult, sasl_failure};
 use super::negotiation::{BIND_TIMEOUT, LOGIN_TIMEOUT, Negotiation, PostAuth, with_deadline};
-use super::{HashUpgrade, InlineRequest, Login, SaslAction, SaslFailure, SaslOffer};
+use super::{HashUpgrade, InlineRequest, Login, SaslAction, SaslOffer};
 use crate::connection::channel::StreamEnd;
 use crate::csi;
 use crate::register;
@@ -46,8 +46,7 @@ impl Negotiation<'_> {
             }
 
             if let SaslAction::Done(user, success) = action {
-                self.login_token = login.login_token;
-                self.account_created = login.account_created;
+                self.proof = std::mem::take(&mut login.proof);
                 let request = login.request.take();
                 match self.complete_login(user, success, request).await? {
                     Ok(post_auth) => return Ok(post_auth),
@@ -100,8 +99,8 @@ impl Negotiation<'_> {
         request: Option<Box<InlineRequest>>,
     ) -> Result<PostAuthResult, StreamEnd> {
         // Hashing a password takes time, and a SCRAM client can delay its proof.
-        if !self.is_same_account(&self.server.service.local(), &user) {
-            return Ok(Err(SaslFailure::NotAuthorized));
+        if let Err(refusal) = self.proof.check(&self.server.service.local(), &user) {
+            return Ok(Err(sasl_failure(&refusal.into())));
         }
 
         let outcome = match request {
@@ -243,8 +242,7 @@ impl Negotiation<'_> {
             return login.unavailable();
         };
 
-        login.login_token = check.login_token;
-        login.account_created = check.account_created;
+        login.proof = check.proof;
         match check.verdict {
             Verdict::Accepted => login.password(true),
             Verdict::Rejected => login.password(false),
@@ -271,7 +269,7 @@ impl Negotiation<'_> {
             current.any(|current| current.number == token.number)
         });
 
-        login.account_created = state.users.get(name).map(|user| user.created);
+        login.proof.account = state.users.get(name).cloned();
         login.tokens(&tokens, Timestamp::now())
     }
 

@@ -94,8 +94,7 @@ pub(crate) async fn open_session(
         is_secure: negotiation.is_secure,
         carbons: options.carbons,
         device: options.device,
-        login_token: negotiation.login_token,
-        account_created: negotiation.account_created,
+        proof: negotiation.proof.clone(),
     };
 
     let sessions = &server.service.sessions;

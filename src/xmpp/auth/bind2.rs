@@ -127,7 +127,7 @@ impl Negotiation<'_> {
         // A device that binds a new session has abandoned its earlier one.
         let earlier = device_id.and_then(|id| service.devices.session_of_device(&user, id));
         if let Some(earlier) = earlier.filter(|earlier| earlier.jid != jid)
-            && self.is_same_account(&service.local(), &user)
+            && self.proof.check(&service.local(), &user).is_ok()
         {
             service.sessions.replace_session(&earlier).await;
         }
@@ -210,7 +210,7 @@ impl Negotiation<'_> {
     /// cannot be traded for one.
     fn new_token(&self, user: &Localpart, request: &mut InlineRequest) -> Option<KnownToken> {
         let login = request.device.as_mut();
-        let login = login.filter(|_| self.login_token.is_none())?;
+        let login = login.filter(|_| self.proof.login_token().is_none())?;
         let service = &self.server.service;
         let token = service.devices.new_token(
             user,
@@ -236,11 +236,8 @@ impl Negotiation<'_> {
         devices.record_device_login(user, login, session).await?;
 
         // The command identifies the account only by its name. If it has stored a token for another
-        // account, the client must not learn the secret.
-        if !self.is_same_account(&service.local(), user) {
-            return Err(Refusal::UserNotFound(user.to_string()).into());
-        }
-        Ok(())
+        // account, or after a password change, the client must not learn the secret.
+        Ok(self.proof.check(&service.local(), user)?)
     }
 
     fn bare_jid_of(&self, user: &Localpart) -> String {
@@ -258,8 +255,8 @@ fn token_element((token, secret): &KnownToken) -> Element {
         .with_attr("token", secret.expose())
 }
 
-/// An account may have been locked or deleted, or a token revoked, since it was looked up.
-fn sasl_failure(error: &ServiceError) -> SaslFailure {
+/// An account may have been locked or deleted, or its credentials revoked, since it was looked up.
+pub(super) fn sasl_failure(error: &ServiceError) -> SaslFailure {
     match error {
         ServiceError::Refused(Refusal::UserLocked(_)) => SaslFailure::AccountDisabled,
         ServiceError::Refused(Refusal::UserNotFound(_)) => SaslFailure::NotAuthorized,

@@ -3,6 +3,7 @@
 
 use hearth_base::clock::Timestamp;
 use hearth_base::secrets::{ScramHash, Secret};
+use hearth_service::auth::ProvedSecret;
 use hearth_state::devices::{PresentedToken, Token, TokenBinding};
 use subtle::ConstantTimeEq;
 
@@ -153,6 +154,10 @@ impl Login {
         request.used_token = Some(token).filter(|_| !presented.invalidate);
         if let Some(device) = &mut request.device {
             device.presented = Some(presented);
+            self.proof.secret = ProvedSecret::FastToken {
+                device: device.id,
+                number: request.used_token.map(|token| token.number),
+            };
         }
         Ok(self.authenticated(user, responder_proof, None))
     }

@@ -34,11 +34,10 @@ mod tests;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 use hearth_base::secrets::{Credential, ScramHash, Secret};
 use hearth_base::userref;
-use hearth_service::auth::ScramCredentials;
+use hearth_service::auth::{LoginProof, ProvedSecret, ScramCredentials};
 use hearth_xml::{Element, StreamCondition, StreamError};
 pub(crate) use offer::SaslOffer;
 pub(crate) use request::{BindRequest, InlineRequest};
@@ -103,10 +102,8 @@ pub(crate) struct Login {
     profile: Profile,
     /// The client's inline requests. SASL2 only.
     pub request: Option<Box<InlineRequest>>,
-    /// The login token that the client has used instead of the account's password.
-    pub login_token: Option<u64>,
-    /// When the account was created, in the state that the credentials of this attempt come from.
-    pub account_created: Option<Timestamp>,
+    /// The credentials of this attempt.
+    pub proof: LoginProof,
     step: SaslState,
 }
 
@@ -145,8 +142,7 @@ impl Login {
             failures: 0,
             profile: Profile::Core,
             request: None,
-            login_token: None,
-            account_created: None,
+            proof: LoginProof::default(),
             step: SaslState::NewAttempt,
         }
     }
@@ -166,8 +162,7 @@ impl Login {
         if matches!(step, SaslState::NewAttempt) {
             self.profile = profile;
             self.request = None;
-            self.login_token = None;
-            self.account_created = None;
+            self.proof = LoginProof::default();
         }
 
         let next = match (element.name(), step) {
@@ -203,7 +198,7 @@ impl Login {
         let SaslState::CredentialLookup(first, account) = std::mem::take(&mut self.step) else {
             return self.unavailable();
         };
-        self.account_created = credentials.account_created;
+        self.proof.account.clone_from(&credentials.owner);
 
         let (exchange, challenge) =
             ScramExchange::begin(first, credentials, &STANDARD.encode(nonce));
@@ -385,7 +380,7 @@ impl Login {
         let message = sasl::text(self.profile.payload(element)?)?;
         let (signature, token) = exchange.finish(&message)?;
         let user = account.ok_or(SaslFailure::NotAuthorized)?;
-        self.login_token = token;
+        self.proof.secret = ProvedSecret::password_or(token);
 
         let request = self.request.as_ref();
         let supports_upgrade = request.is_some_and(|request| request.supports_upgrade);

@@ -8,12 +8,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use hearth_base::clock::Timestamp;
 use hearth_base::guests::is_guest;
 use hearth_base::ids;
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_service::Service;
-use hearth_state::State;
+use hearth_service::auth::LoginProof;
 use hearth_state::devices::DeviceLogin;
 use hearth_xml::ns;
 use hearth_xml::{
@@ -69,10 +68,8 @@ pub(crate) struct Negotiation<'c> {
     pub accepted_at: Instant,
     /// The client's device, if it has identified one and has yet to bind a resource.
     pub device: Option<DeviceLogin>,
-    /// The login token that the client has authenticated with.
-    pub login_token: Option<u64>,
-    /// When the account whose credentials the client has proved was created.
-    pub account_created: Option<Timestamp>,
+    /// The credentials that the client has authenticated with.
+    pub proof: LoginProof,
 }
 
 impl Negotiation<'_> {
@@ -121,12 +118,6 @@ impl Negotiation<'_> {
             PostAuth::AwaitBind(user) => self.bind_or_resume(user).await,
             PostAuth::SessionReady(start) => Ok(start),
         }
-    }
-
-    /// Whether `user` still names the account that the client has authenticated as. That account may
-    /// have been deleted or renamed since, and another one given its name. A guest has none.
-    pub(crate) fn is_same_account(&self, state: &State, user: &Localpart) -> bool {
-        state.users.get(user).map(|user| user.created) == self.account_created
     }
 
     /// Whose share of memory the large stanzas of this connection count against: the account's, or

@@ -48,7 +48,7 @@ impl Negotiation<'_> {
         // The session may move during the lookup.
         for _ in 0..LOOKUP_ATTEMPTS {
             let state = service.read().await.map_err(|_| no_quorum_error())?;
-            if !self.is_same_account(&state, user) {
+            if self.proof.check(&state, user).is_err() {
                 return Err(StreamCondition::NotAuthorized.into());
             }
 
@@ -59,7 +59,8 @@ impl Negotiation<'_> {
             };
 
             // A session has the restrictions of the login that opened it.
-            if self.login_token.is_some() && self.login_token != session.login_token {
+            let login_token = self.proof.login_token();
+            if login_token.is_some() && login_token != session.login_token {
                 return Ok(Err(failed("item-not-found")));
             }
 

@@ -8,6 +8,7 @@ use hearth_base::panics::{Protocol, contain};
 use hearth_base::telemetry::LogRateLimit;
 use hearth_base::telemetry::metrics::xmpp as metrics;
 use hearth_base::telemetry::metrics::xmpp::ClientTransport;
+use hearth_service::auth::LoginProof;
 use hearth_xml::StreamCondition;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{Instant, sleep, timeout};
@@ -228,8 +229,7 @@ async fn negotiate(
         bindings: Vec::new(),
         accepted_at: meta.accepted_at,
         device: None,
-        login_token: None,
-        account_created: None,
+        proof: LoginProof::default(),
     };
 
     let steps = async {
