@@ -1,6 +1,6 @@
 //! Turns the options that replace a list, such as `--member`, into the entries of a merge patch.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use hearth_base::jid::{BareJid, Domain};
 use hearth_base::userref::{Reference, listed_name, reference, user_reference};
@@ -11,11 +11,13 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::cli::client::Client;
+use crate::cli::failure::warn;
 use crate::cli::responses::{CallerIdentity, Groups};
 use crate::cli::verb::JsonObject;
 use crate::cli::{Failure, request};
 
 const GROUP_AFFILIATIONS: &str = "groupAffiliations";
+const OUTCAST: &str = "outcast";
 /// Each implies the later ones.
 const RANKS: [&str; 3] = ["owner", "admin", "member"];
 
@@ -85,17 +87,31 @@ pub(super) fn to_patch(
         }
     }
 
-    // From the lowest rank up, so that the highest one counts for a name in two lists. A ban comes first in `lists`.
-    for list in replaced.iter().rev() {
+    // A ban comes first in `lists`, and then the highest rank. The first list that has a name decides.
+    let mut assigned = BTreeMap::new();
+    for list in replaced {
         let higher = kept.iter().filter(|other| outranks(other, list));
-        let higher = BTreeSet::from_iter(higher.flat_map(|other| resolver.stored(current, other)));
+        let higher = BTreeMap::from_iter(higher.flat_map(|other| {
+            let entries = resolver.stored(current, other).into_iter();
+            entries.map(|entry| (entry, other.field))
+        }));
 
         for name in names(changes, list) {
             let Some(entry) = resolver.typed(name, list) else {
                 return Ok(None);
             };
-            if !higher.contains(&entry) {
-                patch[entry.0][entry.1] = list.value.map_or(Value::Bool(true), Value::from);
+
+            match higher.get(&entry).or(assigned.get(&entry)) {
+                Some(&other) if other == list.field => {}
+                Some(other) => warn(&format!(
+                    "{name} is not added to {}, because it is in {other}",
+                    list.field
+                )),
+                None => {
+                    let (object, key) = &entry;
+                    patch[object][key] = list.value.map_or(Value::Bool(true), Value::from);
+                    assigned.insert(entry, list.field);
+                }
             }
         }
     }
@@ -107,8 +123,12 @@ fn names<'o>(object: &'o JsonObject, list: &KeyedList) -> impl Iterator<Item = &
     all.into_iter().flatten().filter_map(Value::as_str)
 }
 
-/// An admin who is listed as a member stays an admin.
+/// An admin who is listed as a member stays an admin. A banned group stays banned, as it does with a `PUT`.
 fn outranks(one: &KeyedList, other: &KeyedList) -> bool {
+    if one.names == Names::Groups && one.value == Some(OUTCAST) {
+        return true;
+    }
+
     let rank = |list: &KeyedList| RANKS.iter().position(|rank| Some(*rank) == list.value);
     rank(one)
         .zip(rank(other))

@@ -1,7 +1,7 @@
 //! `hearth room`: chat rooms and their occupants.
 
 use clap::ArgMatches;
-use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::builder::{PossibleValuesParser, StringValueParser, TypedValueParser};
 use hearth_base::jid::Localpart;
 use hearth_rest::error::ErrorKind;
 use hearth_rest::handlers as api;
@@ -70,7 +70,7 @@ static VERBS: &[Verb] = &[
     .run(create_many),
     verb("edit", "Change a room", &api::rooms::UPDATE)
         .without(DATES)
-        .overrides(&[ALLOW_PM])
+        .overrides(&[ALLOW_PM, BROADCAST_ROLES, MAX_USERS])
         .also(&[&api::rooms::bulk::UPDATE])
         .form(BodySource::Changed(&EDIT))
         .prepare(require_same_name),
@@ -186,6 +186,14 @@ const ALLOW_PM: Override = ("/allowPM", |arg| {
         .ignore_case(true)
         .value_name("WHO")
         .help("Who may send private messages")
+});
+
+// A patch is stricter than the `PUT`, whose spellings these two keep.
+const BROADCAST_ROLES: Override = ("/broadcastPresenceRoles", |arg| {
+    arg.value_parser(StringValueParser::new().map(|role| role.to_lowercase()))
+});
+const MAX_USERS: Override = ("/maxUsers", |arg| {
+    arg.value_parser(clap::value_parser!(i64).map(|max| max.max(0)))
 });
 
 static EDIT: Edit = Edit {
