@@ -192,6 +192,7 @@ def edit_everything(node):
         "user edit ann --property=desk --name=Ann",
         "group edit Crew --member=eve --member=ann --shared-with-group=Contractors",
         "room edit board --member=Crew --outcast-group=Contractors --allow-pm=NONE",
+        "room edit board --broadcast-presence-role=Moderator --max-users=-1",
         "bookmark edit board --user=ann",
         "key edit portal --requests=5 --expires=never",
     ):
@@ -209,7 +210,7 @@ def edit_everything(node):
     }.items():
         assert expected.items() <= node.api("GET", path, own=True).json().items()
     lists = {"owners": [jid("ann")], "members": [], "memberGroups": ["Crew"], "outcasts": ["spam.example"], "outcastGroups": ["Contractors"]}
-    settings = {"membersOnly": True, "subject": "May", "maxUsers": 9, "allowPM": "none"}
+    settings = {"membersOnly": True, "subject": "May", "maxUsers": 9, "allowPM": "none", "broadcastPresenceRoles": ["moderator"]}
     assert (lists | settings).items() <= node.api("GET", "/chatrooms/board").json().items()
 
 
@@ -225,6 +226,32 @@ def test_a_ban_replaces_the_other_affiliation_of_a_user(node):
     cli_output(node, "room", "edit", "club", "--outcast=eve")
 
     assert node.api("GET", "/rooms/club", own=True).json()["affiliations"] == {"admin": "owner", "bob": "member", "eve": "outcast"}
+
+
+def test_a_name_that_another_list_keeps_gets_a_warning(node):
+    cli_output(node, "group", "create", "Banned")
+    cli_output(node, "room", "create", "foyer", "--admin=cem", "--outcast-group=Banned")
+
+    for options, warning in {
+        "--member-group=Banned": "Banned is not added to memberGroups, because it is in outcastGroups",
+        "--owner=admin --owner=Banned": "Banned is not added to owners, because it is in outcastGroups",
+        "--member=cem": "cem is not added to members, because it is in admins",
+        "--member=dan --outcast=dan": "dan is not added to members, because it is in outcasts",
+    }.items():
+        assert f"hearth: warning: {warning}" in run_cli(node, "room", "edit", "foyer", *options.split(), check=True).stderr
+
+    room = node.api("GET", "/rooms/foyer", own=True).json()
+    assert (room["affiliations"], room["groupAffiliations"]) == ({"admin": "owner", "cem": "admin", "dan": "outcast"}, {"Banned": "outcast"})
+
+
+def test_create_many_warns_of_unknown_groups_in_a_bounded_number_of_headers(node):
+    rooms = [{"roomName": f"team{number}", "outcastGroups": [f"Typo{number // 2}"]} for number in range(20)]
+    warnings = run_cli(node, "room", "create-many", "--file=-", stdin=json.dumps({"chatRooms": rooms}), check=True).stderr.splitlines()
+
+    assert warnings == [
+        *(f"hearth: warning: there is no group Typo{number}, so it is stored as a user" for number in range(5)),
+        "hearth: warning: further warnings are omitted",
+    ]
 
 
 def test_create_applies_its_options_to_the_file_and_never_replaces(node):

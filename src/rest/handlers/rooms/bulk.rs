@@ -2,11 +2,15 @@
 
 use hearth_service::Invalid;
 use hearth_service::rooms::RoomForm;
+use hearth_state::State;
 
 use super::lookup::{self, Invite, RoomPath, ServiceName};
-use super::{NOT_CREATED, View, wire};
+use super::{NOT_CREATED, View, likely_mistakes, wire};
 use crate::entities::{ChatRoom, ChatRooms, Entity, RoomResult, RoomResults};
 use crate::handlers::prelude::*;
+
+/// How many warnings a response has at most, because proxies limit the size of headers.
+const WARNINGS_MAX: usize = 5;
 
 /// A body with many rooms, to which the larger size limit applies.
 struct Forms(Vec<RoomForm>);
@@ -33,9 +37,14 @@ async fn create(
     Query(invite): Query<Invite>,
     Forms(forms): Forms,
 ) -> Result<Encoded<RoomResults>> {
+    call.warn_of(|state| warnings(call, state, service.as_str(), &forms))
+        .await;
+
     let names: Vec<_> = forms.iter().map(RoomForm::shown_name).collect();
-    let (rooms, Flag(invite)) = (&call.service.rooms, invite.send_invitations);
+    let rooms = &call.service.rooms;
+    let Flag(invite) = invite.send_invitations;
     let outcomes = rooms.put_rooms(&call.caller, service.as_str(), forms, invite);
+
     let mut results = RoomResults::default();
     for (room_name, outcome) in names.into_iter().zip(outcomes.await?) {
         let (list, result_type) = match outcome {
@@ -52,6 +61,27 @@ async fn create(
         });
     }
     Ok(call.encode(&results))
+}
+
+/// The first distinct warnings that the rooms would get one by one.
+fn warnings(call: &Call, state: &State, service: &str, forms: &[RoomForm]) -> Vec<String> {
+    let domain = call.service.domain();
+    let all = forms
+        .iter()
+        .flat_map(|form| likely_mistakes(state, domain, service, form));
+
+    let mut found = Vec::new();
+    for warning in all {
+        if found.contains(&warning) {
+            continue;
+        }
+        if found.len() == WARNINGS_MAX {
+            found.push("further warnings are omitted".to_owned());
+            break;
+        }
+        found.push(warning);
+    }
+    found
 }
 
 /// Why a room could not be created, with Openfire's message where there is one.
