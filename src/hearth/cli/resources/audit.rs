@@ -9,7 +9,7 @@ use hearth_rest::handlers as api;
 use super::Resource;
 use crate::cli::Failure;
 use crate::cli::arguments::{SINCE, UNTIL};
-use crate::cli::failure::{Status, refusal};
+use crate::cli::failure::{Status, refusal, status_of};
 use crate::cli::request::{self, fetch, parse};
 use crate::cli::responses::{AuditEntry, AuditLog, Received};
 use crate::cli::shell::CommandContext;
@@ -100,7 +100,23 @@ fn follow(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(
     let mut last = fetch(0, 1)?.first().map_or(0, id);
     loop {
         std::thread::sleep(POLL_INTERVAL);
-        last = catch_up(last, |offset| fetch(offset, PAGE_SIZE), print)?;
+        let fetch_page = |offset| retry_while_unavailable(|| fetch(offset, PAGE_SIZE));
+        last = catch_up(last, fetch_page, print)?;
+    }
+}
+
+fn retry_while_unavailable<T>(request: impl Fn() -> Result<T, Failure>) -> Result<T, Failure> {
+    let mut is_reported = false;
+    loop {
+        match request() {
+            Err(failure) if status_of(&failure) == Status::Unavailable => {
+                if !std::mem::replace(&mut is_reported, true) {
+                    eprintln!("hearth: no node is responding; retrying");
+                }
+                std::thread::sleep(POLL_INTERVAL);
+            }
+            result => return result,
+        }
     }
 }
 
@@ -201,6 +217,16 @@ mod tests {
             assert!(newest >= 3500);
             assert_eq!(ids, (6..=newest).collect::<Vec<u64>>());
         }
+    }
+
+    #[test]
+    fn an_outage_is_waited_for_but_a_refusal_is_not() {
+        let statuses = std::cell::RefCell::new(vec![Status::NotAllowed, Status::Unavailable]);
+        let request = || Err::<(), _>(refusal(statuses.borrow_mut().pop().unwrap(), "failed"));
+
+        let failure = retry_while_unavailable(request).unwrap_err();
+
+        assert_eq!(status_of(&failure), Status::NotAllowed);
     }
 
     #[test]
