@@ -9,6 +9,7 @@ use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_service::archive::ArchiveIds;
 use hearth_service::properties::API_SECRET;
 use hearth_state::affiliations::{Affiliate, Affiliation};
+use hearth_state::groups::PresumedGroup;
 use hearth_state::undeletions::{Change, Name};
 use hearth_state::users::User;
 use hearth_state::{State, Table};
@@ -64,7 +65,8 @@ pub fn undone_by(
 pub(crate) fn compare(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
     let mut undone = accounts(restored, latest, domain);
     undone.extend(credentials(restored, latest));
-    undone.extend(groups_and_rooms(restored, latest, domain));
+    undone.extend(groups(restored, latest, domain));
+    undone.extend(rooms(restored, latest, domain));
     undone.extend(deletions(restored, latest));
     undone.extend(removed_messages(restored, latest));
     undone
@@ -123,22 +125,40 @@ fn credentials(restored: &State, latest: &State) -> Vec<String> {
     undone
 }
 
-fn groups_and_rooms(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
-    // An account that is deleted or renamed leaves everything under its old name.
-    let remains = |jid: &BareJid| {
-        jid.local_user(domain)
-            .is_none_or(|name| latest.users.contains(&name))
-    };
+/// An account that is deleted or renamed leaves everything under its old name, which is no removal.
+fn remains(jid: &BareJid, latest: &State, domain: &Domain) -> bool {
+    jid.local_user(domain)
+        .is_none_or(|name| latest.users.contains(&name))
+}
+
+fn groups(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
     let mut undone = Vec::new();
 
-    for (name, group) in restored.groups.iter() {
-        if let Some(later) = latest.groups.get(name) {
-            let removed = group
-                .members()
-                .filter(|jid| later.role(jid).is_none() && remains(jid));
-            undone.extend(removed.map(|jid| format!("the removal of {jid} from the group {name}")));
+    for (name, later) in latest.groups.iter() {
+        let before = restored.groups.get(name);
+
+        let members = before.into_iter().flat_map(|group| group.members());
+        let removed =
+            members.filter(|jid| later.role(jid).is_none() && remains(jid, latest, domain));
+        undone.extend(removed.map(|jid| format!("the removal of {jid} from the group {name}")));
+
+        let group = PresumedGroup::Named(name.clone());
+        if latest.rooms.restricts(&group) || latest.communication_rules.restricts(&group) {
+            let is_new = |jid: &&BareJid| before.is_none_or(|group| group.role(jid).is_none());
+            undone.extend(later.members().filter(is_new).map(|jid| {
+                format!("the addition of {jid} to the banned or restricted group {name}")
+            }));
         }
     }
+    undone
+}
+
+fn rooms(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
+    let named = |affiliate: &Affiliate| match affiliate {
+        Affiliate::User(jid) => jid.to_string(),
+        Affiliate::Group(name) => format!("the group {name}"),
+    };
+    let mut undone = Vec::new();
 
     for (address, room) in restored.rooms.iter() {
         let Some(later) = latest.rooms.get(&address.service, &address.room) else {
@@ -150,20 +170,25 @@ fn groups_and_rooms(restored: &State, latest: &State, domain: &Domain) -> Vec<St
 
         for banned in after.list(Affiliation::Outcast) {
             if before.of(banned) != Some(Affiliation::Outcast) {
-                undone.push(format!(
-                    "the ban of {} from the room {address}",
-                    banned.jid(domain)
-                ));
+                let banned = named(banned);
+                undone.push(format!("the ban of {banned} from the room {address}"));
             }
         }
+
         for (affiliate, affiliation) in before.in_order() {
-            let has_left = matches!(affiliate, Affiliate::User(jid) if !remains(jid));
+            let has_left =
+                matches!(affiliate, Affiliate::User(jid) if !remains(jid, latest, domain));
             if affiliation != Affiliation::Outcast && after.of(affiliate).is_none() && !has_left {
-                undone.push(format!(
-                    "the removal of {} from the room {address}",
-                    affiliate.jid(domain)
-                ));
+                let removed = named(affiliate);
+                undone.push(format!("the removal of {removed} from the room {address}"));
             }
+        }
+
+        if later.settings.members_only && !room.settings.members_only {
+            undone.push(format!("the restriction to members of the room {address}"));
+        }
+        if later.settings.password.is_some() && later.settings.password != room.settings.password {
+            undone.push(format!("the new password of the room {address}"));
         }
     }
     undone

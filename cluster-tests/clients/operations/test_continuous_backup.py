@@ -396,6 +396,33 @@ def test_a_restore_to_an_earlier_point_lists_what_it_undoes(mistakes, option):
     assert lines.keys() == words.keys() and all(word in lines[name] for name, word in words.items()), output
 
 
+def test_a_restore_lists_the_restrictions_of_groups_and_rooms(cleanup, tmp_path):
+    node, archive = standalone(cleanup), Archive(tmp_path / "archive")
+    for command in ("group create Banned", "group create Denied", "group create Later", "room create lobby --outcast-group=Banned"):
+        cli_output(node, *command.split())
+    succeeds(call(node, "POST", "/communication-rules", json={"action": "deny", "from": "group:Denied", "to": "guests"}))
+
+    with BackupFollower(archive, [node], backup_key(node)):
+        archive.wait_for_bases()
+        create_group(node, "Harmless")
+        index = applied_index(node)
+
+        for group in ("Banned", "Denied", "Harmless"):
+            succeeds(node.api("POST", f"/users/admin/groups/{group}"))
+        succeeds(call(node, "PATCH", "/rooms/lobby", json={"membersOnly": True, "password": "secret", "groupAffiliations": {"Later": "outcast"}}))
+        archive.catch_up(node)
+
+    with archive.restored("--to-index", index) as (_, output):
+        undone = [re.sub(r"@\S+", "", line.strip()) for line in output.partition("this undoes:\n")[2].splitlines()]
+    assert undone == [
+        "the addition of admin to the banned or restricted group Banned",
+        "the addition of admin to the banned or restricted group Denied",
+        "the ban of the group Later from the room lobby",
+        "the restriction to members of the room lobby",
+        "the new password of the room lobby",
+    ]
+
+
 def test_a_point_outside_the_archive_is_refused(mistakes, tmp_path):
     (period,) = mistakes.archive.verify()["periods"]
 
