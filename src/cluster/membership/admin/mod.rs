@@ -216,7 +216,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
         let format = self.views.load().nodes.format();
         if applicant.format < format {
             return Err(refused(format!(
-                "this node reads store formats up to {}, but the cluster writes {format}",
+                "this node reads store formats up to {}, but the cluster writes {format}; upgrade the node, or remove cluster.format from its configuration",
                 applicant.format
             )));
         }
