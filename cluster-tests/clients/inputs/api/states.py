@@ -8,7 +8,6 @@ from harness.waiting import eventually
 from harness.xmpp.client import Raw
 from harness.xmpp.component import Component
 from harness.xmpp.device import Device
-from harness.xmpp.stanzas import PING
 from inputs import seed
 from inputs.world import HEARTH, JSON, LINES, World
 
@@ -146,9 +145,10 @@ def occupant_and_post(world: World) -> dict:
 
 
 def seen_by_occupant(world: World) -> object:
-    """Whether the occupant was told a reason or of a retraction, and who is left. A room answers the ping after what it has sent before."""
-    sam = world.clients["sam"].send(f"<iq type='get' id='ping' to='tea@conference.{DOMAIN}/Sam'>{PING}</iq>")
-    text = "".join(map(str, sam.collect("iq", id="ping")))
+    """Whether the occupant was told a reason or of a retraction, and who is left."""
+    # A message goes through the log, so it arrives after the stanzas of earlier entries. The answer to a ping can overtake them.
+    sam = world.clients["sam"].send(f"<message type='chat' id='last' to='{jid('sam')}/raw'><body>Last</body></message>")
+    text = "".join(map(str, sam.collect("message", id="last")))
     occupants = [world.openfire(f"GET /chatrooms/tea/occupants?servicename={service}") for service in ("conference", "games")]
     return [[word in text for word in (*NEW_NAMES, "retract")], occupants]
 
