@@ -176,6 +176,7 @@ def take_failures(nodes: list[Node], network: Network, folder: pathlib.Path) -> 
         for link in links:
             link.set()
         wait_for(healthy)
+        time.sleep(60)  # until the incident is closed, or the next fault would reopen it
         for at in (4, 5):
             network.cut(at)
         take_cluster("lost-zone", ".zone.lost")
