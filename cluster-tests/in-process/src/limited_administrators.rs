@@ -50,10 +50,6 @@ fn call_as(node: &TestNode, name: &str, method: &str, path: &str, body: &Value) 
     client.absolute(method, path, body)
 }
 
-fn browser(node: &TestNode) -> Browser {
-    Browser::for_address(&node.address("rest.listen").to_string())
-}
-
 /// Runs a command of XEP-0133.
 fn ad_hoc(user: &User, command: &str, fields: &[(&str, &str)]) -> Element {
     let field =
@@ -83,7 +79,7 @@ impl<'n> Administrator<'n> {
         let name = node.account();
         grant(node, &name, limits.clone()).ok();
 
-        let mut console = browser(node);
+        let mut console = node.browser();
         console.log_in(&name, PASSWORD).assert_status(303);
 
         let key = json!({"name": node.unique("key"), "scopes": ["users:read"], "expires": null});
@@ -156,7 +152,7 @@ const ENTRY_POINTS: [EntryPoint; 11] = [
         admin.may("POST", "/hearth/v1/communication-rules", &rule)
     }),
     ("console login", |admin| {
-        browser(admin.node).log_in(&admin.name, PASSWORD).status == 303
+        admin.node.browser().log_in(&admin.name, PASSWORD).status == 303
     }),
     ("open console session", |admin| {
         admin.console.clone().open("users").status == 200

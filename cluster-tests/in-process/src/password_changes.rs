@@ -3,17 +3,12 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
-use cluster_tests::browser::Browser;
 use cluster_tests::xmpp::PASSWORD;
 use hearth_base::secrets::{DEFAULT_ITERATIONS, ScramHash, Verifier};
 use serde_json::json;
 
 use crate::harness::{Checked, TestNode};
 use crate::import::company::{Options, import};
-
-fn browser(node: &TestNode) -> Browser {
-    Browser::for_address(&node.address("rest.listen").to_string())
-}
 
 fn make_administrator(node: &TestNode, name: &str) {
     let role = json!({"administrator": true});
@@ -42,7 +37,7 @@ fn the_request_that_upgrades_a_password_hash_succeeds() {
     let created = client.absolute("POST", "/plugins/restapi/v1/groups", group);
     assert_eq!(created.status, 201, "{}", created.text());
 
-    assert_eq!(browser(&node).log_in("bob", PASSWORD).status, 303);
+    assert_eq!(node.browser().log_in("bob", PASSWORD).status, 303);
 }
 
 #[test]
@@ -52,7 +47,7 @@ fn no_console_login_with_the_old_password_survives_its_change() {
     make_administrator(&node, &name);
 
     let is_changed = AtomicBool::new(false);
-    let anonymous = browser(&node);
+    let anonymous = node.browser();
     let keep_logging_in = || {
         let mut browsers = Vec::new();
         while !is_changed.load(Ordering::SeqCst) {

@@ -1,7 +1,6 @@
 //! Reading and searching archives: over REST, by XMPP clients and in the console.
 
 use chrono::{DateTime, FixedOffset};
-use cluster_tests::browser::Browser;
 use cluster_tests::xmpp::PASSWORD;
 use hearth_base::clock::Timestamp;
 
@@ -438,7 +437,7 @@ fn a_delegated_administrator_needs_archive_read_for_the_console_page() {
         case(&scopes);
         let (name, rights) = (node.account(), json!({"scopes": scopes, "expires": null}));
         api.put(&format!("/users/{name}/rights"), rights).ok();
-        let mut deputy = Browser::for_address(&node.address("rest.listen").to_string());
+        let mut deputy = node.browser();
         deputy.log_in(&name, PASSWORD);
         let page = deputy.open("messages?user=ann");
         assert_eq!(page.status, if may_read { 200 } else { 403 });

@@ -98,9 +98,14 @@ impl TestNode {
         Api::new(self.http(), cluster_tests::rest::BASE)
     }
 
+    /// A browser that is not logged in.
+    pub(crate) fn browser(&self) -> Browser {
+        Browser::for_address(&self.address("rest.listen").to_string())
+    }
+
     /// A browser that is logged in to the console as `admin`.
     pub(crate) fn console(&self) -> Browser {
-        Browser::for_address(&self.address("rest.listen").to_string()).into_admin()
+        self.browser().into_admin()
     }
 
     /// Runs a worker of `docs/operations/background-tasks.md` until it has no more work.
