@@ -11,7 +11,7 @@ use hearth_state::users::User;
 use hearth_state::{Refusal, State};
 use uuid::Uuid;
 
-use crate::caller::has_upgraded_hash;
+use crate::caller::keeps_password_hash;
 
 /// The credentials that a client has authenticated with.
 #[derive(Clone, Debug, Default)]
@@ -87,7 +87,7 @@ impl LoginProof {
 /// Whether these are the same account with the same password.
 fn has_same_password(before: &User, after: &User) -> bool {
     match (&before.entry, &after.entry) {
-        (None, None) => has_upgraded_hash(before, after),
+        (None, None) => keeps_password_hash(before, after),
         // The verifier of a directory user is only a cache, which changes with logins.
         (Some(old), Some(new)) => before.created == after.created && old.has_same_password(new),
         _ => false,

@@ -17,7 +17,7 @@ use uuid::Uuid;
 
 pub(crate) use self::intercept::CommandRecorder;
 use self::intercept::DryRun;
-pub(crate) use self::snapshot::{AuthSnapshot, has_upgraded_hash};
+pub(crate) use self::snapshot::{AuthSnapshot, keeps_password_hash};
 
 #[derive(Clone, Debug)]
 pub struct Caller {

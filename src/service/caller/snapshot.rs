@@ -63,8 +63,8 @@ impl AuthSnapshot {
 
                 // Checking a password can upgrade its hash, which must not count as a new password.
                 let user = authority.account().and_then(|name| current.users.get(name));
-                let upgraded = user.filter(|user| has_upgraded_hash(checked, user));
-                Some(Credential::of_account(upgraded.unwrap_or(checked)))
+                let unchanged = user.filter(|user| keeps_password_hash(checked, user));
+                Some(Credential::of_account(unchanged.unwrap_or(checked)))
             }
         }
     }
@@ -73,7 +73,7 @@ impl AuthSnapshot {
 /// Whether the account has the same password hash as before, or an upgrade of it.
 ///
 /// An upgrade keeps the old credential beside the stronger one, whereas a new password replaces both.
-pub(crate) fn has_upgraded_hash(before: &User, after: &User) -> bool {
+pub(crate) fn keeps_password_hash(before: &User, after: &User) -> bool {
     let old = before.verifier.strongest();
     before.created == after.created && after.verifier.credential(old.hash()) == Some(old)
 }
