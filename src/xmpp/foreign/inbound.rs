@@ -259,7 +259,7 @@ async fn handle_presence(sender: &Sender, to: &Jid, stanza: &Element) -> Result<
         Some(_) => return Err(StanzaCondition::BadRequest.into()),
     }
 
-    // A component's probe is answered here. The owner of the links is told of another server's probes and presence.
+    // A component's probe is answered here. Another server's probes and presence go to the owner of the links.
     match server.router.components.of_domain(from.domain()) {
         Some(link) if kind == Some("probe") => {
             super::presence::answer_probe(&*link, &state, &to.bare, from)
