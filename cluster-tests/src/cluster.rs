@@ -189,12 +189,12 @@ impl Cluster {
 
     /// Pauses a node (SIGSTOP).
     pub fn pause(&self, node: usize) {
-        self.node(node).signal("STOP");
+        self.node(node).pause();
     }
 
     /// Resumes a node (SIGCONT).
     pub fn resume(&self, node: usize) {
-        self.node(node).signal("CONT");
+        self.node(node).resume();
     }
 
     /// Deletes the data of a node that does not run.

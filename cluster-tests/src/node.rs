@@ -10,6 +10,7 @@ use tempfile::TempDir;
 
 use crate::ports::{free_address, with_free_ports};
 use crate::rest::Client;
+use crate::wait::wait_for;
 
 /// The password of `admin` in all tests.
 pub const PASSWORD: &str = "test-password";
@@ -152,6 +153,21 @@ impl Node {
         signal(self.pid(), name);
     }
 
+    /// Pauses the process (SIGSTOP), and waits until all its threads have stopped. A thread that is
+    /// writing a file completes that write first, which may be after kill(1) has returned.
+    pub fn pause(&self) {
+        self.signal("STOP");
+
+        wait_for("the node to pause", START_STOP_TIMEOUT, || {
+            running_thread(self.pid()).map_or(Ok(()), Err)
+        });
+    }
+
+    /// Resumes the process (SIGCONT).
+    pub fn resume(&self) {
+        self.signal("CONT");
+    }
+
     /// The exit status, if the process has exited.
     pub fn exit_status(&mut self) -> Option<ExitStatus> {
         self.process.try_wait().expect("a child's status")
@@ -280,6 +296,20 @@ pub fn signal(pid: u32, name: &str) {
         .status()
         .expect("kill(1)");
     assert!(sent.success(), "no process {pid} to send {name}");
+}
+
+/// The `stat` line of a thread of the process that has neither stopped nor exited.
+fn running_thread(pid: u32) -> Option<String> {
+    let threads = std::fs::read_dir(format!("/proc/{pid}/task")).ok()?;
+
+    threads
+        .flatten()
+        .filter_map(|thread| std::fs::read_to_string(thread.path().join("stat")).ok())
+        .find(|stat| {
+            // The state follows the thread's name, which is in parentheses.
+            stat.rsplit_once(") ")
+                .is_some_and(|(_, state)| !state.starts_with(['T', 't', 'Z', 'X']))
+        })
 }
 
 /// Runs a command that must fail. Returns its exit code and output.

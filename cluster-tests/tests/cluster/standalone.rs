@@ -23,9 +23,9 @@ fn a_standalone_node_executes_each_write_once_whatever_fails() {
     for round in 0..6 {
         std::thread::sleep(rng.duration(Duration::from_secs(1)));
         if round % 3 == 2 {
-            node.signal("STOP");
+            node.pause();
             std::thread::sleep(rng.duration(Duration::from_millis(500)));
-            node.signal("CONT");
+            node.resume();
         } else {
             node.kill();
             node = Node::spawn(serve_at(dir.path(), &address), dir.path());

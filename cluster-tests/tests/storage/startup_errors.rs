@@ -37,22 +37,15 @@ fn on_free_ports(data: &Path, arguments: &[&str]) -> Command {
 #[test]
 fn a_directory_in_use_is_refused() {
     let node = Node::start();
-    let signal = |name: &str| {
-        assert!(
-            Command::new("kill")
-                .args([name, &node.pid().to_string()])
-                .status()
-                .unwrap()
-                .success()
-        )
-    };
+
     // Paused, so that every change would come from the second process.
-    signal("-STOP");
+    node.pause();
     let before = files(node.data());
     assert!(failure_message(serve(node.data())).contains("is in use by another process"));
     assert!(failure_message(state(node.data())).contains("is in use by another process"));
     assert!(files(node.data()) == before, "nothing is changed");
-    signal("-CONT");
+
+    node.resume();
     assert_eq!(
         node.client().get("/users/admin").status,
         200,
