@@ -3,8 +3,10 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use cluster_tests::rest::retry_while_unavailable;
 use cluster_tests::traffic::Audit;
 use cluster_tests::{Cluster, SeededRng};
+use serde_json::json;
 
 use super::CONFIG;
 use super::chaos::round;
@@ -24,9 +26,34 @@ const SPARED: usize = 0;
 /// The disk space that an audit log entry may take permanently, in bytes.
 const BYTES_PER_AUDIT_ENTRY: u64 = 4096;
 
-/// The page cache of the engine, in bytes. It must be full after the first third of the time: a
-/// growing cache looks like a leak.
-const CACHE_BYTES: u64 = 8 << 20;
+/// The memory from which the nodes size their caches, so that [`warm_up`] can fill them.
+const AVAILABLE_MEMORY_BYTES: u64 = 1 << 30;
+
+/// How many idempotency keys a cluster remembers.
+const REMEMBERED_KEYS: usize = 100_000;
+
+const WARM_UP_CLIENTS: usize = 50;
+
+/// Fills the caches and the window of idempotency keys. They are bounded, but under the traffic of
+/// the rounds they would grow for twenty minutes, which looks like a leak.
+fn warm_up(cluster: &Cluster) {
+    std::thread::scope(|scope| {
+        for first in 0..WARM_UP_CLIENTS {
+            let client = cluster.client(SPARED);
+
+            scope.spawn(move || {
+                for number in (first..REMEMBERED_KEYS).step_by(WARM_UP_CLIENTS) {
+                    let key = format!("warm-up-{number}");
+                    let keyed = client.clone().header("Idempotency-Key", &key);
+                    let body = json!({"key": "warm-up", "value": key}).to_string();
+
+                    retry_while_unavailable(|| keyed.body("POST", "/system/properties", &body))
+                        .assert_status(201);
+                }
+            });
+        }
+    });
+}
 
 /// Sizes at the end of a round, in bytes.
 struct Sample {
@@ -47,12 +74,12 @@ fn measure(cluster: &Cluster) -> Sample {
     }
 }
 
-/// The memory that a process uses, in bytes.
+/// The resident memory of a process without the pages of its executable, in bytes.
 fn resident(pid: u32) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
     let line = status
         .lines()
-        .find(|line| line.starts_with("VmRSS:"))
+        .find(|line| line.starts_with("RssAnon:"))
         .unwrap();
     line.split_whitespace()
         .nth(1)
@@ -86,12 +113,10 @@ fn mean(values: impl Iterator<Item = u64>) -> u64 {
 #[ignore = "slow"]
 fn soak() {
     let mut rng = SeededRng::new("soak");
-    // `[store]` is the last section.
-    let mut cluster = Cluster::start(
-        3,
-        &format!("{CONFIG}cache_bytes = {CACHE_BYTES}\n"),
-        rng.split(),
-    );
+    let config = format!("{CONFIG}[limits]\navailable_memory_bytes = {AVAILABLE_MEMORY_BYTES}\n");
+    let mut cluster = Cluster::start(3, &config, rng.split());
+    warm_up(&cluster);
+
     let (since, mut measures) = (Instant::now(), Vec::new());
     while since.elapsed() < span() {
         let number = measures.len();
