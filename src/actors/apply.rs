@@ -130,9 +130,12 @@ impl ApplyContext {
     pub(crate) async fn replace(&self, state: State) -> Result<(), FatalError> {
         let mut subscriber = self.subscriber.lock().await;
         self.mailboxes.replace(&state).await?;
+
         let state = Arc::new(state);
         self.last_update.set(state.index);
         self.views.store(Arc::clone(&state));
+        self.pinned_snapshots.clear();
+
         subscriber.send(Update::Replaced(state)).await;
         Ok(())
     }

@@ -59,6 +59,12 @@ impl PinnedSnapshots {
         self.expire(index, Instant::now());
     }
 
+    /// Drops all snapshots. Call it when the state is replaced: they share no structure with the new
+    /// one, so they would hold a whole copy for each replacement.
+    pub(crate) fn clear(&self) {
+        self.snapshots().clear();
+    }
+
     fn expire(&self, index: u64, now: Instant) {
         self.snapshots().retain(|snapshot| {
             now <= snapshot.last_used() + IDLE_TIMEOUT

@@ -8,7 +8,6 @@ use std::time::{Duration, Instant};
 use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_base::telemetry::health::Check;
 use hearth_cluster::health_report::{STALL_TIMEOUT, Verdict};
-use hearth_state::State;
 use tokio::runtime::Handle;
 
 use super::ClusterManager;
@@ -149,11 +148,6 @@ impl ClusterManager {
         &self.health.listeners
     }
 
-    /// The state at the time when this node started.
-    pub fn startup_state(&self) -> &State {
-        &self.startup_state
-    }
-
     /// Records that all components have started.
     pub fn mark_started(&self) {
         self.health.started.store(true, Ordering::Release);
@@ -186,7 +180,7 @@ impl ClusterManager {
 
     /// A property whose new value takes effect only after a restart.
     pub fn awaiting_restart(&self) -> Option<&'static str> {
-        properties::awaiting_restart(&self.startup_state, &self.backend.local())
+        properties::awaiting_restart(&self.startup_values, &self.backend.local())
     }
 
     pub async fn is_ready(&self, what: Readiness) -> bool {

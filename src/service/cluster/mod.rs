@@ -45,7 +45,6 @@ pub use hearth_cluster::{
 };
 pub use hearth_raft::{Damage, NodeId};
 use hearth_state::Command;
-use hearth_state::State;
 use hearth_state::audit::Command as Audit;
 use tokio::time::{Instant, timeout_at};
 use uuid::Uuid;
@@ -59,6 +58,7 @@ use crate::backend::Request;
 use crate::certificates::CertificateManager;
 use crate::feed::Feed;
 use crate::messages::MessageManager;
+use crate::properties;
 use crate::retention::RetentionManager;
 
 /// How long a compaction is waited for, which is less than a request to the API may take.
@@ -82,7 +82,7 @@ pub struct ClusterManager {
     disk_gauges: Arc<disk_gauges::DiskGauges>,
     health: Health,
     notifier: Arc<Notifier>,
-    startup_state: Arc<State>,
+    startup_values: properties::Values,
     /// As the `backup` check last saw them.
     backup_followers: Arc<hearth_base::sync::Mutex<Vec<crate::backup::followers::FollowerStatus>>>,
 }
@@ -103,7 +103,7 @@ impl ClusterManager {
             disk_gauges: Arc::default(),
             health: Health::default(),
             notifier: Notifier::new(backend, messages),
-            startup_state: backend.local(),
+            startup_values: properties::startup_values(&backend.local()),
             backup_followers: Arc::default(),
         })
     }

@@ -8,6 +8,7 @@ use hearth_base::userref::{Reference, reference};
 use hearth_state::State;
 use hearth_state::properties::is_secret;
 
+use super::Values;
 use super::property::{Kind, Property};
 use super::registry::{self, REGISTRY};
 use super::types::List;
@@ -105,13 +106,20 @@ fn masked(state: &State, key: &str, value: String, mask: bool) -> String {
     value
 }
 
-/// A changed property that takes effect only after a restart. `at_start` is the state at the node's
-/// start.
-pub(crate) fn awaiting_restart(at_start: &State, current: &State) -> Option<&'static str> {
-    let has_changed = |key: &str| effective_value(at_start, key) != effective_value(current, key);
+/// The effective values of the properties that take effect only after a restart.
+pub(crate) fn startup_values(state: &State) -> Values {
     REGISTRY
         .iter()
-        .find(|(key, registered)| registered.listed && !registered.dynamic && has_changed(key))
+        .filter(|(_, registered)| registered.listed && !registered.dynamic)
+        .map(|(key, _)| (*key, effective_value(state, key)))
+        .collect()
+}
+
+/// A property that has changed since the node took its [`startup_values`].
+pub(crate) fn awaiting_restart(at_start: &Values, current: &State) -> Option<&'static str> {
+    at_start
+        .iter()
+        .find(|(key, value)| *value != effective_value(current, key))
         .map(|(key, _)| *key)
 }
 
@@ -210,6 +218,8 @@ mod tests {
     #[test]
     fn a_property_waits_for_a_restart_while_it_differs_from_the_start() {
         let then = stored(&[("xmpp.socket.backlog", "60"), ("xmpp.domain", "a.org")]);
+        let then = startup_values(&then);
+        let defaults = startup_values(&stored(&[]));
         let same = stored(&[
             ("xmpp.socket.backlog", "60"),
             ("xmpp.domain", "b.org"),
@@ -223,7 +233,7 @@ mod tests {
             Some("xmpp.socket.backlog")
         );
         assert_eq!(
-            awaiting_restart(&stored(&[]), &stored(&[("xmpp.jmx.port", "1100")])),
+            awaiting_restart(&defaults, &stored(&[("xmpp.jmx.port", "1100")])),
             Some("xmpp.jmx.port")
         );
     }

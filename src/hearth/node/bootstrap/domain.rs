@@ -71,25 +71,27 @@ fn original(state: &State) -> Option<Domain> {
 
 /// Restores `xmpp.domain` if [`resolve`] had to overrule it. Waits for a quorum.
 pub(crate) fn start_repair(service: &Arc<Service>) {
-    if stored(service.cluster.startup_state()).as_ref() == Some(service.domain()) {
+    let state = service.local();
+    if stored(&state).as_ref() == Some(service.domain()) {
         return;
     }
 
+    let damaged = state.properties.value(DOMAIN.key).map(str::to_owned);
     let owner = Arc::clone(service);
     service
         .workers()
         .spawn(Worker::per_node("domain-repair"), move || {
             let service = Arc::clone(&owner);
+            let damaged = damaged.clone();
             async move {
-                restore(&service).await?;
+                restore(&service, damaged.as_deref()).await?;
                 Ok(Next::Done)
             }
         });
 }
 
-async fn restore(service: &Service) -> Result<(), ServiceError> {
+async fn restore(service: &Service, damaged: Option<&str>) -> Result<(), ServiceError> {
     let domain = service.domain();
-    let damaged = service.cluster.startup_state().properties.value(DOMAIN.key);
     if service.read().await?.properties.value(DOMAIN.key) != damaged {
         return Ok(()); // another node was first
     }
