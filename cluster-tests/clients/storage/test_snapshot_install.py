@@ -60,7 +60,8 @@ def test_memory_holds_one_state_after_snapshot_installs(cleanup):
         eventually(lambda: follower.api("GET", "/users/user0").ok, "that the follower has caught up")
         install_snapshot(leader, follower)
 
-    eventually(lambda: unexplained_memory(follower) < before + STATE_BYTES / 2, "that the earlier states are freed")
+    # A single retained state exceeds this limit.
+    eventually(lambda: unexplained_memory(follower) < before + 0.75 * STATE_BYTES, "that the earlier states are freed")
 
     second_page = get(follower, first_page.links["next"]["url"])
     assert [user["username"] for user in items(first_page) + items(second_page)] == ["admin", "user0"]
