@@ -1,5 +1,7 @@
 """A node that installs a snapshot frees its previous state, which shares no memory with the new one."""
 
+import pytest
+
 from harness.cluster import leader_and_follower, start_cluster
 from harness.metrics import memory_parts, metric, metrics_page
 from harness.node import Node
@@ -42,6 +44,7 @@ def unexplained_memory(node: Node) -> float:
     return memory_parts(metrics_page(node))["unexplained"]
 
 
+@pytest.mark.smoke
 def test_memory_holds_one_state_after_snapshot_installs(cleanup):
     nodes = start_cluster(config=f"{COMPACTING}[limits]\navailable_memory_bytes = {256 * MIB}\n")
     for node in nodes:
