@@ -3,6 +3,7 @@
 import pytest
 
 from harness.cluster import leader_and_follower, start_cluster
+from harness.faults import MIB
 from harness.metrics import memory_parts, metric, metrics_page
 from harness.node import Node
 from harness.pagination import API, get, items
@@ -10,7 +11,6 @@ from harness.process import frozen
 from harness.snapshots import COMPACTING
 from harness.waiting import eventually
 
-MIB = 1 << 20
 STATE_BYTES = 48 * MIB
 USERS = 48
 INSTALLS = 3
