@@ -358,6 +358,10 @@ since! {
     records_backup_followers,
 }
 
+since! {
+    format 7:
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

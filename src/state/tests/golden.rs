@@ -44,10 +44,11 @@ const ALL: [Golden; NEWEST as usize] = [
     golden!(4),
     golden!(5),
     golden!(6),
+    golden!(7),
 ];
 
 /// The format whose files [`write_golden`] writes.
-const UNRELEASED: u8 = 6;
+const UNRELEASED: u8 = 7;
 
 fn bytes(file: &str) -> Vec<Vec<u8>> {
     let hex = file.lines().map(|line| line.split(' ').next().unwrap());
