@@ -440,7 +440,7 @@ def test_without_any_node_the_error_has_the_format_of_the_api(balanced):
 
 @pytest.mark.parametrize("file", ["haproxy.cfg", "nginx.conf"])
 def test_the_script_reproduces_the_shipped_file_and_rejects_a_port(file):
-    command = [BALANCER_CONFIG, file.partition(".")[0]]
+    command = [BALANCER_CONFIG, "--ipv4-only", file.partition(".")[0]]
     assert subprocess.check_output([*command, "node1", "node2", "node3"]) == BALANCER_CONFIG.with_name(file).read_bytes()
     refused = subprocess.run([*command, "node1:9090"], capture_output=True, text=True, check=False)
     assert (refused.returncode, refused.stdout) == (2, "") and "without a port" in refused.stderr

@@ -21,7 +21,7 @@ PREFIX = "/chat"
 
 def _config(nodes, ports, certificate, folder):
     """The file with its optional settings turned on, and with the test's addresses and paths."""
-    text = subprocess.check_output([BALANCER_CONFIG, "nginx", *(f"host{number}" for number in range(len(nodes)))], text=True)
+    text = subprocess.check_output([BALANCER_CONFIG, "--ipv4-only", "nginx", *(f"host{number}" for number in range(len(nodes)))], text=True)
     text = re.sub(r"#(?! \S)", "", text)
     text = re.sub(r"/etc/nginx/hearth\.\w+", str(certificate), text) if certificate else re.sub(r".*(ssl_certificate| ssl;).*", "", text)
     unused = free_port()
