@@ -71,12 +71,13 @@ groups:
           description: Synchronize all machines with NTP.
 
       - alert: HearthCertificateEndsSoon
-        expr: max by (job, node) (hearth_health_finding_severity{check="certificate"}) > 0
+        # Without the label `node`, because the nodes usually share one certificate.
+        expr: max by (job) (hearth_health_finding_severity{check="certificate"}) > 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "A TLS certificate of {{ $labels.node }} expires soon or is not valid"
-          description: "`hearth cluster status` names the file. Replace the file; Hearth reloads it within seconds."
+          summary: "A TLS certificate expires soon or is not valid"
+          description: "`hearth cluster status` names the certificate and its nodes. Replace it; Hearth loads it within seconds."
 
       - alert: HearthWebhookFails
         expr: max by (job) (hearth_health_finding_severity{check="webhooks"}) > 0
@@ -129,7 +130,9 @@ groups:
 
       - alert: HearthHealthCritical
         # HearthNotServing and HearthNoNodeToSpare cover the quorum and the members.
-        expr: max by (job, check, node) (hearth_health_finding_severity{check!~"quorum|members|foreign_cluster"}) == 3
+        expr: >-
+          max by (job, check, node) (hearth_health_finding_severity{check!~"quorum|members|foreign_cluster|certificate"}) == 3
+          or max by (job, check) (hearth_health_finding_severity{check="certificate"}) == 3
         for: 1m
         labels: {severity: critical}
         annotations:

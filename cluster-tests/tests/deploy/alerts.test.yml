@@ -113,6 +113,18 @@ tests:
           - {labels: '{alertname="HearthPushFailing"}', value: 1}
           - {labels: '{alertname="HearthCertificateEndsSoon"}', value: 1}
 
+  - name: A certificate that has expired on all nodes raises each alert once
+    interval: 1m
+    input_series:
+      - {series: 'hearth_health_finding_severity{instance="a", check="certificate", node="a"}', values: 3x120}
+      - {series: 'hearth_health_finding_severity{instance="a", check="certificate", node="b"}', values: 3x120}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 2h
+        exp_samples:
+          - {labels: '{alertname="HearthHealthCritical"}', value: 1}
+          - {labels: '{alertname="HearthCertificateEndsSoon"}', value: 1}
+
   - name: A pod that comes back with another address raises no alert
     interval: 1m
     input_series:
