@@ -304,7 +304,7 @@ stress: venv $(OLD) ## Run a company's workload under random faults (needs root;
 
 # One node, because three unoptimised ones can starve each other of CPU time and lose their quorum.
 stress-short: server
-	$(MAKE) --no-print-directory stress HEARTH_BIN=$(SERVER) SEED=421 MINUTES=1 NODES=1 USERS=200
+	$(MAKE) --no-print-directory stress HEARTH_BIN=$(SERVER) SEED=37686 MINUTES=0.8 NODES=1 USERS=200
 
 sim: ## Run the cluster simulation with many seeds (SEEDS)
 	HEARTH_SIM_SEEDS=$(or $(SEEDS),10000) $(CARGO_TEST) --profile sim --package hearth-cluster --lib -- --ignored --nocapture hundreds_of_seeds

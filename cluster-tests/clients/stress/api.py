@@ -37,6 +37,15 @@ async def request(node: Node, method: str, path: str, key: str = "", headers: di
     return None
 
 
+async def hold_connection(node: Node, path: str, secret: str, source: str) -> None:
+    """Sends one request from the address `source`, and keeps the connection until the node closes it."""
+    with contextlib.suppress(OSError):
+        reader, writer = await asyncio.open_connection("127.0.0.1", node.ports["rest"], local_addr=(source, 0))
+        with contextlib.closing(writer):
+            writer.write(f"GET {path} HTTP/1.1\r\nHost: localhost\r\nAuthorization: {secret}\r\n\r\n".encode())
+            await reader.read()
+
+
 class Api:
     def __init__(self, history: History, nodes: list[Node]) -> None:
         self.history, self.nodes = history, nodes

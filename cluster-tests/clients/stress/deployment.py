@@ -2,9 +2,11 @@
 
 import asyncio
 import contextlib
+import datetime
 import pathlib
 import signal
 import subprocess
+import threading
 from collections.abc import AsyncIterator
 
 from harness.faults import GIB, Clock, Disk, MemoryCap
@@ -15,6 +17,8 @@ from harness.servers.peers import Hearth
 from harness.servers.webhooks import Receiver, allowing
 from stress.history import History
 
+# Several times what the workloads and a flood need, and few enough to fill cheaply.
+API_CONNECTIONS = 600
 CLUSTER_PORT = 5275
 DISK_MIB = 3000
 PORTS = {"rest": 9090, "starttls": 5200, "tls": 5300, "files": 5400, "components": 5500, "http": 7070}
@@ -43,18 +47,21 @@ class Member(Node):
 
     def __init__(self, site: "Deployment", index: int, binary: str) -> None:
         self.index, self.address, self.disk, self.history = index, site.addresses[index], Disk(), site.history
+        self.clock, self.log_is_read = Clock(), threading.Event()
+        self.log_is_read.set()
         ports = {name: first + index for name, first in PORTS.items()}
         config = "".join(f'[{name}]\nlisten = "127.0.0.1:{ports[name]}"\n' for name in ("files", "components"))
         config += f'[web]\nlisten = "127.0.0.1:{ports["http"]}"\nallow_plain = true\n'
         config += f'[federation]\nlisten = "{self.address}:{STARTTLS_PORT}"\nallow = ["{RANGE}"]\nca = "{site.internet.ca}"\n'
         config += f'[notifications]\nwebhook_url = "{site.pager.url}"\nwebhook_ca = "{site.pager.certificate}"\ndelay_s = 3\n'
+        config += f"[limits]\nconnections = {API_CONNECTIONS}\n"
         config += f"[xmpp]\n{site.certificate.config()}{allowing(site.receiver)}"
         self.zone = zone_of(index)
         if len(site.addresses) > 1:
             config += f'[cluster]\nzone = "{self.zone}"\n'
         seeds = [f"{address}:{CLUSTER_PORT}" for address in site.addresses]
         cluster = ["--cluster-listen", seeds[index], "--cluster-seeds", ",".join(seeds), "--cluster-bootstrap-expect", str(len(seeds))]
-        super().__init__(config, cluster if len(seeds) > 1 else [], start=False, binary=binary, faults=[MemoryCap(GIB), site.clock, self.disk])
+        super().__init__(config, cluster if len(seeds) > 1 else [], start=False, binary=binary, faults=[MemoryCap(GIB), self.clock, self.disk])
         for option, name in (("rest", "rest"), ("xmpp", "starttls"), ("xmpps", "tls")):
             self.command[self.command.index(f"--{option}-listen") + 1] = f"127.0.0.1:{ports[name]}"
         self.ports, self.certificate, self.log_file = ports, site.internet.ca, site.folder / f"node{index}.log"
@@ -74,8 +81,14 @@ class Member(Node):
     def _follow(self) -> None:
         with self.log_file.open("a", buffering=1) as file:
             for line in self.process.stderr:
-                file.write(line)
-                self.log = [line]
+                # The supervisor waits for the end of the log, so a process that has ended is always read.
+                while not self.log_is_read.wait(0.2) and self.process.poll() is None:
+                    pass
+
+                # `blocked_log` fills the pipe with empty lines.
+                if line.strip():
+                    file.write(line)
+                    self.log = [line]
 
     async def supervise(self) -> None:
         try:
@@ -114,3 +127,8 @@ class Deployment:
         self.nodes = [Member(self, index, binary) for index in range(history.nodes)]
         self.peer = cleanup.enter_context(Hearth(self.internet, PEER))
         self.peer.allow(DOMAIN)
+
+    def let_pass(self, span: datetime.timedelta) -> None:
+        """Advances `clock`, which has the right time, and the clock of each node, which may be stepped."""
+        for clock in (self.clock, *(node.clock for node in self.nodes)):
+            clock.advance(span)

@@ -41,8 +41,8 @@ class History:
         return self.events[kind]
 
     def faults(self, since: float, until: float) -> list[Event]:
-        """The faults that may have had an effect in this period."""
-        return [fault for fault in self.of("fault") if fault.at <= until and since <= aftermath_end(fault)]
+        """The faults that may have had an effect on clients in this period."""
+        return [fault for fault in self.of("fault") if not fault.is_harmless and fault.at <= until and since <= aftermath_end(fault)]
 
     def is_impaired(self, node: int, faults: list[Event]) -> bool:
         """Whether these faults have hit a node, or enough others at once to leave it without a quorum."""

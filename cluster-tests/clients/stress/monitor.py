@@ -8,7 +8,7 @@ from collections.abc import Callable
 from harness.faults import MIB, memory_usage
 from harness.metrics import memory_parts
 from stress import views
-from stress.api import HEARTH, OPENFIRE, request
+from stress.api import HEARTH, OPENFIRE, TIMEOUT, request
 from stress.checkers import notifications
 from stress.company import Company
 from stress.deployment import Member
@@ -26,7 +26,7 @@ async def until(condition: Callable[[], object], timeout: float | None) -> None:
 
 
 def start(company: Company) -> list[asyncio.Task]:
-    watches = [watch(company, node) for node in company.nodes for watch in (watch_status, watch_writes, watch_memory)]
+    watches = [watch(company, node) for node in company.nodes for watch in (watch_liveness, watch_status, watch_writes, watch_memory)]
     return [company.spawn(watch) for watch in watches]
 
 
@@ -35,13 +35,33 @@ async def status(node: Member, query: str = "") -> dict:
     return response.json() if response else {}
 
 
-async def watch_status(company: Company, node: Member) -> None:
+async def local_status(node: Member) -> dict:
+    """Asks through the Unix socket, as the command line does, which may work when the API's port does not."""
+    # Looking up the socket of a stopped node could keep its disk from being unmounted.
+    if node.process.poll() is not None:
+        return {}
+
+    with contextlib.suppress(OSError, ValueError):
+        async with asyncio.timeout(TIMEOUT):
+            reader, writer = await asyncio.open_unix_connection(node.data / "hearth.sock")
+            with contextlib.closing(writer):
+                writer.write(f"GET {HEARTH}/cluster HTTP/1.0\r\nAccept: application/json\r\n\r\n".encode())
+                return json.loads((await reader.read()).partition(b"\r\n\r\n")[2])
+    return {}
+
+
+async def watch_liveness(company: Company, node: Member) -> None:
     while True:
         since = company.history.now()
         probe = await request(node, "GET", f"{OPENFIRE}/system/liveness/deadlock")
         company.history.record("probe", node=node.index, since=since, is_live=bool(probe))
+        await asyncio.sleep(2)
+
+
+async def watch_status(company: Company, node: Member) -> None:
+    while True:
         since = company.history.now()
-        if health := (await status(node)).get("health"):
+        if health := (await local_status(node)).get("health"):
             company.history.record("status", node=node.index, since=since, is_healthy=health["healthy"], summary=health["summary"])
         await asyncio.sleep(2)
 

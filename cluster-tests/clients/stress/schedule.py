@@ -11,8 +11,8 @@ from stress.faults import Fault
 
 FAULTS: dict[str, Fault] = {name: module.inject for name, module in modules("faults").items()}
 # A round takes longer than this, so that a run never needs more rounds than were drawn.
-MIN_ROUND = 5
-MAX_DELAY, MAX_DURATION = 15, 40
+MIN_ROUND = min(fault.min_duration for fault in FAULTS.values())
+MAX_DELAY = 15
 
 
 @dataclasses.dataclass(frozen=True)
@@ -26,7 +26,7 @@ class Step:
     async def inject(self, company: Company) -> None:
         await asyncio.sleep(self.delay)
         fault = FAULTS[self.name]
-        event = company.history.record("fault", name=self.name, nodes=self.nodes, ends_process=fault.ends_process)
+        event = company.history.record("fault", name=self.name, nodes=self.nodes, ends_process=fault.ends_process, is_harmless=fault.is_harmless)
         async with fault.inject(company, [company.nodes[at] for at in self.nodes], random.Random(self.seed)) as event.detail:
             company.history.announce(f"{self.name} {self.nodes} for {self.duration} s: {event.detail}")
             began = company.history.now()
@@ -55,7 +55,7 @@ def draw(options: Options) -> Schedule:
         nodes = nodes or ([expendable] if fault.destroys_data else rng.sample(everybody, count))
         if fault.hits_zones:
             nodes = [node for node in everybody if zone_of(node) in map(zone_of, nodes)]
-        return Step(name, nodes, rng.randrange(MAX_DELAY), rng.randint(MIN_ROUND, fault.max_duration or MAX_DURATION), rng.getrandbits(32))
+        return Step(name, nodes, rng.randrange(MAX_DELAY), rng.randint(fault.min_duration, fault.max_duration), rng.getrandbits(32))
 
     possible = [name for name, fault in FAULTS.items() if name != "upgrade" and (options.nodes > 1 or not (fault.needs_peers or fault.destroys_data))]
     rounds = []

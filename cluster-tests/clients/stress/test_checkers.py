@@ -15,6 +15,7 @@ pytestmark = pytest.mark.smoke
 
 CHECKERS = modules("checkers")
 MESSAGE = {"kind": "sent", "sender": "ann", "readers": ["bob"], "stores": ["archive"], "listeners": [], "may_repeat": False}
+FAULT = {"kind": "fault", "is_harmless": False}
 STATUS = {"kind": "status", "node": 0, "summary": ""}
 CHANGE = {"kind": "change", "conversation": "bob with ann", "is_followed": True}
 SHOWN = {"kind": "shown", "route": "users/bob"}
@@ -41,26 +42,29 @@ CORRECT = {
     "upload": {"kind": "uploaded", "url": "photo", "digest": "a"},
     "download": {"kind": "downloaded", "url": "photo", "node": 0, "status": 200, "digest": "a", "is_final": True},
     "registers": {"kind": "registers", "is_linearizable": True, "output": "a stale read"},
-    "fault": {"kind": "fault", "at": 100, "until": 110, "name": "io_error", "nodes": [1], "ends_process": True},
+    "fault": FAULT | {"at": 100, "until": 110, "name": "io_error", "nodes": [1], "ends_process": True},
     "exit": {"kind": "exit", "at": 105, "node": 1, "status": 1, "last_line": ""},
-    "lasting outage": {"kind": "fault", "at": -200, "active": (-200, -160), "until": -155, "name": "freeze", "nodes": [2], "ends_process": False},
+    "lasting outage": FAULT | {"at": -200, "active": (-200, -160), "until": -155, "name": "freeze", "nodes": [2], "ends_process": False},
     "alarm": NOTIFICATION | {"at": -185, "status": "firing"},
     "all-clear": NOTIFICATION | {"at": -150, "status": "resolved"},
     "lasting warning": NOTIFICATION | {"at": -140, "status": "firing", "id": "backup", "check": "backup", "node": None},
     "final findings": {"kind": "final findings", "checks": ["backup"]},
-    "later fault": {"kind": "fault", "at": 135, "until": 136, "name": "kill", "nodes": [2], "ends_process": True},
+    "later fault": FAULT | {"at": 135, "until": 136, "name": "kill", "nodes": [2], "ends_process": True},
     "silence": {"kind": "disconnected", "at": 150, "client": "eve", "node": 1, "reason": "TimeoutError()"},
     "disconnection": {"kind": "disconnected", "at": 105, "client": "bob", "node": 1, "reason": ""},
-    "days": {"kind": "fault", "at": 300, "until": 310, "name": "days", "nodes": [0, 1, 2], "ends_process": False},
+    "days": FAULT | {"at": 300, "until": 310, "name": "days", "nodes": [0, 1, 2], "ends_process": False},
     "lost session": LOST | {"since": 90, "woke": 319, "at": 320},
     "lost while detaching": LOST | {"since": 299, "woke": 349, "at": 350},
     "lost while resuming": LOST | {"since": 200, "woke": 299, "at": 301},
     "first probe": {"kind": "probe", "at": 200, "since": 200, "node": 0, "is_live": True},
     "last probe": {"kind": "probe", "at": 240, "since": 205, "node": 0, "is_live": True},
-    "last write": {"kind": "written", "at": 100},
+    "last write": {"kind": "written", "at": 100, "node": 0},
     "early status": STATUS | {"since": 110, "at": 111, "is_healthy": True},
     "late status": STATUS | {"since": 120, "at": 121, "is_healthy": False},
-    "next write": {"kind": "written", "at": 140},
+    "next write": {"kind": "written", "at": 140, "node": 0},
+    **{f"write at node {node}": {"kind": "written", "at": 140, "node": node} for node in (1, 2)},
+    **{f"login at node {node}": {"kind": "logged in", "at": 139, "node": node} for node in (0, 1)},
+    "login soon after the status": {"kind": "logged in", "at": 150, "node": 2},
     "status at the end": STATUS | {"since": 141, "at": 142, "is_healthy": True},
     "recovery": {"kind": "recovery", "since": 140, "complaints": ["", "", ""]},
     "views": {"kind": "views", "differences": {}},
@@ -134,6 +138,10 @@ CORRECT = {
 MISTAKES = [
     ("archiving", "archive", {"texts": ["one", "two", "secret"]}),
     ("archiving", "expiry", {"clock": 80_000}),
+    ("availability", "write at node 1", {"node": 0}),
+    ("availability", "write at node 2", {"at": 105}),
+    ("availability", "login at node 0", {"kind": "lost"}),
+    ("availability", "login soon after the status", {"at": 155}),
     ("backup", "backup", {"texts": []}),
     ("backup", "backup", {"error": "truncated"}),
     ("bookmarks", "member's bookmarks", {"is_member": False}),
@@ -187,6 +195,7 @@ MISTAKES = [
     ("search", "search", {"texts": ["one", "secret"]}),
     ("search", "search", {"texts": ["one", "crib"]}),
     ("sessions", "disconnection", {"node": 2}),
+    ("sessions", "fault", {"is_harmless": True}),
     ("sessions", "silence", {"reason": "ConnectionAbortedError()"}),
     ("sessions", "silence", {"node": 0}),
     ("sessions", "lost session", {"since": 290}),
@@ -269,3 +278,4 @@ def test_a_schedule_follows_from_its_seed_and_destroys_only_a_minority_of_the_co
         assert drawn == schedule.draw(options)
         damaged = {node for steps in drawn.rounds for step in steps if schedule.FAULTS[step.name].destroys_data for node in step.nodes}
         assert len(damaged) == nodes // 2
+        assert all(2 * len(step.nodes) < nodes for steps in drawn.rounds for step in steps if step.name == "clock_step")

@@ -18,9 +18,13 @@ class Fault:
     hits_zones: bool = False
     # How often it occurs, relative to the others.
     weight: int = 1
-    max_duration: int | None = None
+    # In seconds.
+    min_duration: int = 5
+    max_duration: int = 40
     # Whether a node may exit because of it.
     ends_process: bool = False
+    # Whether clients must not notice it at all, so that it excuses no failure.
+    is_harmless: bool = False
     destroys_data: bool = False
     needs_peers: bool = False
     # Whether the last release withstands it, so that it can occur during an upgrade.
