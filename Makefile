@@ -259,13 +259,16 @@ test-one: export OLD := $(wildcard $(abspath $(OLD)))
 OLD_0_2 ?= $(TARGET)/released/9f64f86/hearth
 OLD_0_3 ?= $(TARGET)/released/a744702/hearth
 OLD_0_4 ?= $(TARGET)/released/c26cfe0/hearth
-clients-slow: $(OLD_0_2) $(OLD_0_3) $(OLD_0_4)
+OLD_0_5 ?= $(TARGET)/released/826b1c9/hearth
+clients-slow: $(OLD_0_2) $(OLD_0_3) $(OLD_0_4) $(OLD_0_5)
 clients-slow: export OLD_0_2 := $(abspath $(OLD_0_2))
 clients-slow: export OLD_0_3 := $(abspath $(OLD_0_3))
 clients-slow: export OLD_0_4 := $(abspath $(OLD_0_4))
+clients-slow: export OLD_0_5 := $(abspath $(OLD_0_5))
 test-one: export OLD_0_2 := $(wildcard $(abspath $(OLD_0_2)))
 test-one: export OLD_0_3 := $(wildcard $(abspath $(OLD_0_3)))
 test-one: export OLD_0_4 := $(wildcard $(abspath $(OLD_0_4)))
+test-one: export OLD_0_5 := $(wildcard $(abspath $(OLD_0_5)))
 
 release-binary: $(OLD)
 

@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from harness.node import OLD, OLD_0_3, OLD_0_4, Node
+from harness.node import OLD, OLD_0_3, OLD_0_4, OLD_0_5, Node
 from harness.paths import RELEASED
 
 # The newest store formats of the last release and of the binary under test.
@@ -17,6 +17,7 @@ FORMAT_4 = "[cluster]\nformat = 4\n"
 LAST_RELEASE = pytest.param(OLD, id="the last release", marks=pytest.mark.needs("release"))
 RELEASE_0_3 = pytest.param(OLD_0_3, id="release 0.3.0", marks=[pytest.mark.slow, pytest.mark.needs("release-0.3")])
 RELEASE_0_4 = pytest.param(OLD_0_4, id="release 0.4.0", marks=[pytest.mark.slow, pytest.mark.needs("release-0.4")])
+RELEASE_0_5 = pytest.param(OLD_0_5, id="release 0.5.0", marks=[pytest.mark.slow, pytest.mark.needs("release-0.5")])
 # Values for `binary` of a node with `FORMAT_3` or `FORMAT_4`. CI builds only the last release, so this one stands in for the older there.
 WRITERS_OF_FORMAT_3 = [pytest.param("", id="pinned"), RELEASE_0_3]
 WRITERS_OF_FORMAT_4 = [pytest.param("", id="pinned"), RELEASE_0_4]

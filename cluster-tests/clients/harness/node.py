@@ -26,6 +26,7 @@ OLD = os.environ.get("OLD")
 OLD_0_2 = os.environ.get("OLD_0_2")
 OLD_0_3 = os.environ.get("OLD_0_3")
 OLD_0_4 = os.environ.get("OLD_0_4")
+OLD_0_5 = os.environ.get("OLD_0_5")
 
 
 class Fault(Protocol):

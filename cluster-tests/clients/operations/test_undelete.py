@@ -10,8 +10,8 @@ from harness import uploads
 from harness.backups import IDENTITY, RECIPIENT
 from harness.cli import cli_output, run_cli
 from harness.cluster import leader_and_follower, start_cluster
-from harness.formats import FORMAT_4, WRITERS_OF_FORMAT_4, upgrade_from_format_4
-from harness.node import OLD, Node, jid
+from harness.formats import FORMAT_4, LAST_RELEASE, RELEASE_0_5, WRITERS_OF_FORMAT_4, upgrade_from_format_4
+from harness.node import OLD_0_5, Node, jid
 from harness.rest import create_user
 from harness.waiting import eventually
 from harness.xmpp.client import Raw, wait_for_pubsub
@@ -100,9 +100,9 @@ def test_after_a_restore_only_backups_of_the_surviving_history_are_accepted(clea
     assert refused.returncode == 1 and "not from this cluster's history" in refused.stderr, refused.stderr
 
 
-@pytest.mark.needs("release")
-def test_what_the_last_release_backed_up_and_deleted_returns_after_the_upgrade(cleanup, tmp_path):
-    node = Node(binary=OLD).serving()
+@pytest.mark.parametrize("binary", [LAST_RELEASE, RELEASE_0_5])
+def test_what_an_earlier_release_backed_up_and_deleted_returns_after_the_upgrade(cleanup, tmp_path, binary):
+    node = Node(binary=binary).serving()
     cleanup.callback(node.kill)
     populate(node)
     (tmp_path / "backup").write_bytes(node.api("GET", "/backup", own=True).content)
@@ -111,7 +111,8 @@ def test_what_the_last_release_backed_up_and_deleted_returns_after_the_upgrade(c
     node.resume(os.environ["HEARTH_BIN"])
 
     assert "Undeleted 1 user, 1 group, 1 room." in cli_output(node, "backup", "undelete", tmp_path / "backup", "--missing", "--yes")
-    confirm_login(node)
+    if binary == OLD_0_5:
+        confirm_login(node)
     assert_returned(node)
 
 

@@ -13,7 +13,7 @@ import requests
 
 from harness.chat_api import send
 from harness.cli import cli_environment
-from harness.formats import LAST_RELEASE, RELEASE_0_4
+from harness.formats import LAST_RELEASE, RELEASE_0_4, RELEASE_0_5
 from harness.imports import EXTERNAL_USERS, SERVICE, archive, compare, counts, group_jid
 from harness.node import DOMAIN, OLD_0_4, Node, jid
 from harness.openfire import run, run_import, write_dump
@@ -156,7 +156,7 @@ def left_out(kinds):
 
 
 @pytest.mark.parametrize("interrupted", [False, True], ids=["finished", "interrupted"])
-@pytest.mark.parametrize("release", [LAST_RELEASE, RELEASE_0_4])
+@pytest.mark.parametrize("release", [LAST_RELEASE, RELEASE_0_5, RELEASE_0_4])
 def test_what_was_removed_under_an_earlier_release_stays_removed(tmp_path, cleanup, release, interrupted):
     node = Node(binary=release).serving()
     cleanup.callback(node.kill)
@@ -181,8 +181,9 @@ def test_what_was_removed_under_an_earlier_release_stays_removed(tmp_path, clean
     assert (kinds["users"]["new"], kinds["vcards"]["new"]) == (1, 1) and "vCard of bob" in left_out(kinds)
 
 
-@pytest.mark.parametrize("release", [LAST_RELEASE, RELEASE_0_4])
+@pytest.mark.parametrize("release", [RELEASE_0_5, RELEASE_0_4])
 def test_the_comparison_lists_what_an_earlier_release_has_revived(tmp_path, cleanup, release):
+    """Before 0.6, a repeated import added removed items again."""
     node = Node(binary=release).serving()
     cleanup.callback(node.kill)
     dump = write_company(tmp_path)
