@@ -1,26 +1,27 @@
 //! TLS certificates for the nodes, derived from the cluster's secret.
 //!
 //! Operators set one secret instead of managing certificates. PBKDF2 stretches the secret into the
-//! key of a certificate authority that exists only in memory. Each node issues and renews its own
+//! key of a certificate authority that exists only in memory. Each node issues its own
 //! certificate. Nobody can connect without the secret.
 //!
 //! A node that knows the secret can claim any name. Names only protect against reused addresses and
 //! other clusters.
+//!
+//! A node gets the time from its peers, so no clock may decide whether it can connect to them. Dates would protect
+//! nothing either: a certificate's key never leaves the memory that also holds the authority's.
 
 use std::io;
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
-use arc_swap::{ArcSwap, ArcSwapOption};
-use chrono::{DateTime, Datelike, Duration, Utc};
-use hearth_base::clock::{DAY_MS, Timestamp};
+use arc_swap::ArcSwap;
 use hearth_base::ids::random_bytes;
 use hearth_base::secrets::Secret;
 use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
     KeyUsagePurpose, SerialNumber,
 };
-use rustls::client::{ResolvesClientCert, Resumption};
+use rustls::client::{ResolvesClientCert, Resumption, WebPkiServerVerifier};
 use rustls::crypto::CryptoProvider;
 use rustls::crypto::ring as provider;
 use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer};
@@ -28,6 +29,7 @@ use rustls::server::{ClientHello, ResolvesServerCert, WebPkiClientVerifier};
 use rustls::sign::CertifiedKey;
 use rustls::{ClientConfig, RootCertStore, ServerConfig, SignatureScheme};
 
+use super::any_date::AnyDate;
 use super::names::{NodeName, PeerName};
 
 /// In characters.
@@ -44,12 +46,6 @@ const PBKDF2_SALT: &[u8] = b"hearth cluster authority 1";
 const PKCS8_PREFIX: [u8; 16] = [
     0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x04, 0x22, 0x04, 0x20,
 ];
-
-/// Certificates are backdated to tolerate clock skew.
-const BACKDATE_DAYS: i64 = 30;
-/// Counted from the time of issue.
-const VALIDITY_DAYS: i64 = 90;
-const RENEW_AFTER_DAYS: i64 = 15;
 
 #[derive(Debug, thiserror::Error)]
 pub enum CredentialsError {
@@ -68,22 +64,12 @@ pub struct Credentials {
     authority: Issuer<'static, KeyPair>,
     roots: Arc<RootCertStore>,
     provider: Arc<CryptoProvider>,
-    name: ArcSwapOption<NodeName>,
-    current: ArcSwap<IssuedCertificate>,
-}
-
-/// A certificate with its key.
-#[derive(Debug)]
-struct IssuedCertificate {
-    key: Arc<CertifiedKey>,
-    at: Timestamp,
+    current: ArcSwap<CertifiedKey>,
 }
 
 impl std::fmt::Debug for Credentials {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Credentials")
-            .field("name", &self.name.load())
-            .finish_non_exhaustive()
+        f.debug_struct("Credentials").finish_non_exhaustive()
     }
 }
 
@@ -124,7 +110,6 @@ impl Credentials {
             authority,
             roots: Arc::new(roots),
             provider,
-            name: ArcSwapOption::empty(),
             current,
         }))
     }
@@ -134,26 +119,13 @@ impl Credentials {
     /// # Errors
     /// The certificate cannot be issued.
     pub fn become_node(&self, name: NodeName) -> Result<(), CredentialsError> {
-        self.name.store(Some(Arc::new(name)));
-        self.renew()
-    }
-
-    fn renew(&self) -> Result<(), CredentialsError> {
-        self.current.store(Arc::new(issue(
-            &self.authority,
-            self.name.load().as_deref(),
-        )?));
+        let certificate = issue(&self.authority, Some(name))?;
+        self.current.store(Arc::new(certificate));
         Ok(())
     }
 
-    /// The current certificate, renewed first if due. If renewal fails, returns the old one.
     fn current_certificate(&self) -> Arc<CertifiedKey> {
-        if is_renewal_due(self.current.load().at, Timestamp::now())
-            && let Err(error) = self.renew()
-        {
-            tracing::warn!(%error, "cannot renew the certificate of this node");
-        }
-        Arc::clone(&self.current.load().key)
+        self.current.load_full()
     }
 
     /// The TLS configuration for outgoing connections.
@@ -161,11 +133,18 @@ impl Credentials {
     /// # Errors
     /// rustls rejects the configuration.
     pub fn client(self: &Arc<Self>) -> io::Result<Arc<ClientConfig>> {
+        let verifier = WebPkiServerVerifier::builder_with_provider(
+            Arc::clone(&self.roots),
+            Arc::clone(&self.provider),
+        );
+        let verifier = AnyDate(verifier.build().map_err(io::Error::other)?);
+
         let builder = ClientConfig::builder_with_provider(Arc::clone(&self.provider))
             .with_protocol_versions(&[&rustls::version::TLS13]);
         let builder = builder
             .map_err(io::Error::other)?
-            .with_root_certificates(Arc::clone(&self.roots));
+            .dangerous()
+            .with_custom_certificate_verifier(Arc::new(verifier));
         let mut config =
             builder.with_client_cert_resolver(Arc::new(CertResolver(Arc::clone(self))));
         config.alpn_protocols = vec![b"h2".to_vec()];
@@ -184,12 +163,13 @@ impl Credentials {
             Arc::clone(&self.roots),
             Arc::clone(&self.provider),
         );
-        let verifier = verifier.build().map_err(io::Error::other)?;
+        let verifier = AnyDate(verifier.build().map_err(io::Error::other)?);
+
         let builder = ServerConfig::builder_with_provider(Arc::clone(&self.provider))
             .with_protocol_versions(&[&rustls::version::TLS13]);
         let builder = builder
             .map_err(io::Error::other)?
-            .with_client_cert_verifier(verifier);
+            .with_client_cert_verifier(Arc::new(verifier));
         let mut config = builder.with_cert_resolver(Arc::new(CertResolver(Arc::clone(self))));
         config.alpn_protocols = vec![b"h2".to_vec()];
         Ok(Arc::new(config))
@@ -220,12 +200,6 @@ impl ResolvesServerCert for CertResolver {
 pub(super) fn node_of(certificate: &CertificateDer<'_>) -> Option<NodeName> {
     let certificate = webpki::EndEntityCert::try_from(certificate).ok()?;
     certificate.valid_dns_names().find_map(NodeName::parse)
-}
-
-/// A certificate issued in the future is due immediately: the clock was wrong at the time, and
-/// peers may reject it.
-fn is_renewal_due(issued: Timestamp, now: Timestamp) -> bool {
-    issued > now || now.millis().saturating_sub(issued.millis()) > RENEW_AFTER_DAYS * DAY_MS
 }
 
 fn stretch(secret: &Secret) -> [u8; 32] {
@@ -270,20 +244,18 @@ fn authority_params() -> CertificateParams {
 
 fn issue(
     authority: &Issuer<'static, KeyPair>,
-    name: Option<&NodeName>,
-) -> Result<IssuedCertificate, CredentialsError> {
-    let at = Timestamp::now();
-    let names = [Some(PeerName::Member), name.copied().map(PeerName::Node)]
+    name: Option<NodeName>,
+) -> Result<CertifiedKey, CredentialsError> {
+    let names = [Some(PeerName::Member), name.map(PeerName::Node)]
         .into_iter()
         .flatten()
         .map(|name| name.to_string());
     let mut params =
         CertificateParams::new(names.collect::<Vec<_>>()).map_err(certificate_error)?;
 
-    let today = DateTime::<Utc>::from_timestamp_millis(at.millis())
-        .ok_or_else(|| certificate_error("the clock is out of range"))?;
-    params.not_before = day(today - Duration::days(BACKDATE_DAYS));
-    params.not_after = day(today + Duration::days(VALIDITY_DAYS));
+    // Releases before 0.7 check these dates.
+    params.not_before = rcgen::date_time_ymd(1970, 1, 1);
+    params.not_after = rcgen::date_time_ymd(9999, 12, 31);
     params.serial_number = Some(SerialNumber::from(
         random_bytes::<16>().map_err(certificate_error)?.to_vec(),
     ));
@@ -298,18 +270,7 @@ fn issue(
         .map_err(certificate_error)?;
     let signer = provider::sign::any_eddsa_type(&PrivatePkcs8KeyDer::from(key.serialize_der()))
         .map_err(certificate_error)?;
-    Ok(IssuedCertificate {
-        key: Arc::new(CertifiedKey::new(vec![certificate.der().clone()], signer)),
-        at,
-    })
-}
-
-fn day(at: DateTime<Utc>) -> time::OffsetDateTime {
-    rcgen::date_time_ymd(
-        at.year(),
-        u8::try_from(at.month()).unwrap_or(1),
-        u8::try_from(at.day()).unwrap_or(1),
-    )
+    Ok(CertifiedKey::new(vec![certificate.der().clone()], signer))
 }
 
 #[cfg(test)]
@@ -344,11 +305,32 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_is_renewed_long_before_it_expires() {
-        let days = |days: i64| Timestamp(days * DAY_MS);
-        assert!(!is_renewal_due(days(100), days(100 + RENEW_AFTER_DAYS)));
-        assert!(is_renewal_due(days(100), days(101 + RENEW_AFTER_DAYS)));
-        assert!(is_renewal_due(days(100), days(99)));
-        const { assert!(RENEW_AFTER_DAYS + BACKDATE_DAYS < VALIDITY_DAYS) };
+    fn a_certificate_is_judged_by_its_issuer_and_not_by_its_dates() {
+        use rustls::pki_types::UnixTime;
+        use rustls::server::danger::ClientCertVerifier;
+
+        let derive = |secret: &str| Credentials::derive(&Secret::new(secret.to_owned())).unwrap();
+        let own = derive("a secret of a cluster");
+        let other = derive("a secret of another cluster");
+        let verifier = WebPkiClientVerifier::builder_with_provider(
+            Arc::clone(&own.roots),
+            Arc::clone(&own.provider),
+        );
+        let verifier = AnyDate(verifier.build().unwrap());
+
+        // Releases before 0.7 issue certificates for a few months.
+        let mut params = CertificateParams::default();
+        params.not_before = rcgen::date_time_ymd(2027, 1, 1);
+        params.not_after = rcgen::date_time_ymd(2027, 5, 1);
+        let key = KeyPair::generate_for(&rcgen::PKCS_ED25519).unwrap();
+
+        for (issuer, is_accepted) in [(&own, true), (&other, false)] {
+            let certificate = params.signed_by(&key, &issuer.authority).unwrap();
+            for seconds in [0, 1_800_000_000, 9_000_000_000] {
+                let now = UnixTime::since_unix_epoch(std::time::Duration::from_secs(seconds));
+                let verified = verifier.verify_client_cert(certificate.der(), &[], now);
+                assert_eq!(verified.is_ok(), is_accepted, "{seconds}");
+            }
+        }
     }
 }

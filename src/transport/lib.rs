@@ -7,12 +7,14 @@
 //! connections, resolver         HTTP/2 over mutual TLS; a caching DNS resolver
 //! credentials, names            node certificates, derived from the cluster's secret, and their
 //!                               names
+//! any_date                      verifies them whatever the local clock shows
 //! progress                      ends the streams of a peer that is alive, but stuck
 //! router                        routes a request to its gRPC service
 //! key_cache                     for tests: shares the key that is derived from that secret
 //! raft, cluster, files, relay   the generated messages and gRPC services
 //! ```
 
+mod any_date;
 mod connections;
 mod credentials;
 #[cfg(feature = "testing")]
