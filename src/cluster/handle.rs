@@ -53,6 +53,7 @@ use super::rate_limit::{Quota, RateLimiter};
 use super::relay::{Delivery, Relay, RelayError};
 use super::rpc::batching::CoalescedQuery;
 use super::storage::Storage;
+use super::time::TimeRecorder;
 
 /// How long clients wait for this node's startup to be recorded in the log.
 const ANNOUNCE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -66,6 +67,7 @@ pub struct Cluster {
     /// Listings that start at the same time share one pinned snapshot.
     pub(super) pin_query: CoalescedQuery<Option<u64>>,
     pub(super) heartbeats: HeartbeatTable,
+    pub(super) time_recorder: TimeRecorder,
     pub(super) admin: MembershipAdmin,
     pub(super) own: LocalNode,
     pub(super) history: Arc<History>,
@@ -141,6 +143,7 @@ impl Cluster {
             retention_plan: watch::Sender::default(),
             pin_query: CoalescedQuery::default(),
             heartbeats,
+            time_recorder: TimeRecorder::default(),
             admin,
             own,
             file_gauges: Arc::default(),
@@ -186,6 +189,7 @@ impl Cluster {
         let heartbeats = HeartbeatSender {
             group: self.group.clone(),
             announcer: announcer.clone(),
+            clocks: self.heartbeats.clocks.clone(),
             stopped: self.stopped.clone(),
         };
         let reconciler = Reconciler {

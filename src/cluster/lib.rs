@@ -6,6 +6,7 @@
 //! read_index       confirms leadership for a follower's read with that follower's vote
 //! liveness         heartbeats, leader failover, a node's startup and shutdown
 //! lease            the majority lease, which stops a partitioned node from serving
+//! time             cluster time, which steps only with a majority of the clocks
 //! membership       bootstrap, joins, removals, voter placement and leadership transfer
 //! local_node       this node's identity as announced to its peers
 //! rpc, server      RPCs to and from other nodes
@@ -64,6 +65,7 @@ mod status;
 mod storage;
 #[cfg(test)]
 mod tests;
+mod time;
 
 pub use archive_limits::RetentionPlan;
 pub use calls::CallHandler;

@@ -9,7 +9,7 @@ use futures_util::FutureExt;
 use hearth_base::system::uptime;
 use hearth_base::telemetry::trace::{self, Phase};
 use hearth_raft::{ElectionHints, MemberAddress, Node, NodeId, Payload, PeerAddresses};
-use hearth_transport::cluster::{HeartbeatRequest, JoinRequest, JoinResponse};
+use hearth_transport::cluster::{HeartbeatRequest, HeartbeatResponse, JoinRequest, JoinResponse};
 use openraft::async_runtime::WatchReceiver;
 use openraft::impls::BasicNode;
 use openraft::raft::TransferLeaderRequest;
@@ -361,7 +361,7 @@ impl RaftMember for OpenraftGroup {
         &self,
         leader: NodeId,
         heartbeat: HeartbeatRequest,
-    ) -> Result<u64, HeartbeatError> {
+    ) -> Result<HeartbeatResponse, HeartbeatError> {
         let temporary =
             |error: &dyn std::fmt::Debug| HeartbeatError::Temporary(format!("{error:?}"));
         let address = self

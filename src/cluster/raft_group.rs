@@ -9,8 +9,9 @@ use std::io;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hearth_base::clock::{CLUSTER_CLOCK, ClusterClock, LocalClocks};
 use hearth_raft::{ElectionHints, MemberAddress, NodeId, PeerAddresses};
-use hearth_transport::cluster::{HeartbeatRequest, JoinRequest, JoinResponse};
+use hearth_transport::cluster::{HeartbeatRequest, HeartbeatResponse, JoinRequest, JoinResponse};
 use openraft::errors::RaftError;
 use openraft::impls::BasicNode;
 use openraft::{ChangeMembers, RaftTypeConfig};
@@ -162,6 +163,14 @@ pub trait RaftMember: RaftClient {
     /// The monotonic time of this process.
     fn now(&self) -> Duration;
 
+    fn local_clocks(&self) -> LocalClocks {
+        LocalClocks::read()
+    }
+
+    fn cluster_clock(&self) -> &ClusterClock {
+        &CLUSTER_CLOCK
+    }
+
     /// Sets the expiry of the majority lease; `None` expires it immediately.
     fn set_lease(&self, end: Option<Duration>);
 
@@ -199,12 +208,12 @@ pub trait RaftMember: RaftClient {
     /// Starts a leadership transfer, which may fail.
     fn transfer(&self, to: NodeId) -> impl Future<Output = Result<(), String>> + Send;
 
-    /// Sends a heartbeat to a remote leader and returns the leader's commit index.
+    /// Sends a heartbeat to a remote leader, which responds once it has confirmed its leadership.
     fn heartbeat(
         &self,
         leader: NodeId,
         heartbeat: HeartbeatRequest,
-    ) -> impl Future<Output = Result<u64, HeartbeatError>> + Send;
+    ) -> impl Future<Output = Result<HeartbeatResponse, HeartbeatError>> + Send;
 
     /// Asks another member to report this node's address to the leader.
     fn join(

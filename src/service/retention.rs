@@ -1,7 +1,7 @@
 //! Expires archived messages, files, audit entries and change feed entries, and stores the archive's limits.
 //!
 //! Every limit is in the replicated state, so the result does not depend on the node that runs an expiry. The leader
-//! runs it hourly, when a limit changes, and while a disk is short of space. A compaction begins with one too.
+//! runs it hourly, when a limit changes or a hold ends, and while a disk is short of space. A compaction begins with one too.
 //!
 //! While there is a record, the state holds the old limits when shorter ones are set. This module releases them.
 
@@ -15,7 +15,9 @@ use hearth_cluster::Overview;
 pub use hearth_cluster::RetentionPlan;
 pub use hearth_state::messages::RetentionHold;
 use hearth_state::messages::{Command as Messages, MAX_CLOCK_JUMP_MS};
-use hearth_state::nodes::{ArchiveLimits, Command as Nodes, Retention, RetentionChange};
+use hearth_state::nodes::{
+    ArchiveLimits, Command as Nodes, DeletionHold, Retention, RetentionChange, TimeCheckpoint,
+};
 use hearth_state::{Command, State};
 use tokio::time::{Instant, sleep};
 
@@ -102,6 +104,7 @@ impl RetentionManager {
                 manager: Arc::clone(self),
                 kind,
                 applied: None,
+                time_doubts: None,
             };
             let mut worker = Worker::leader_only(name).every(RETENTION_INTERVAL);
             if kind == Kind::Archive {
@@ -253,7 +256,7 @@ impl RetentionManager {
 
     fn now(&self, state: &State) -> Timestamp {
         let uptime = Duration::from_millis(clock::monotonic().abs_diff(self.started_at));
-        capped_now(state, uptime)
+        expiry_time(state, uptime)
     }
 
     /// Returns the limits that it has applied.
@@ -263,7 +266,11 @@ impl RetentionManager {
             _ => ArchiveLimits::default(),
         };
         // A new leader may not have applied the current limits yet, and asking the members takes time.
-        let state = self.backend.read().await?;
+        self.backend.read().await?;
+        // Until then, a day in which the leader could not record the time looks like a jump.
+        self.backend.cluster.record_time().await?;
+
+        let state = self.backend.local();
         let archive = state
             .nodes
             .retention()
@@ -330,6 +337,8 @@ struct Expiry {
     kind: Kind,
     /// The limits of the last run.
     applied: Option<Limits>,
+    /// As they were before the last run.
+    time_doubts: Option<(Option<DeletionHold>, Option<Timestamp>)>,
 }
 
 impl Expiry {
@@ -341,12 +350,14 @@ impl Expiry {
         );
         let must_store = pending_change(state.nodes.retention(), plan, is_forming).is_some();
         (self.kind == Kind::Archive && must_store)
+            || self.time_doubts != time_doubts(&state)
             || self.applied != Some(self.kind.limits(&state, cluster.archive_limits(&state)))
     }
 }
 
 impl Task for Expiry {
     async fn run(&mut self) -> RunResult {
+        self.time_doubts = time_doubts(&self.manager.backend.local());
         self.applied = Some(self.manager.expire(self.kind).await?);
         Ok(Next::Idle)
     }
@@ -374,12 +385,25 @@ impl Task for Expiry {
 }
 
 /// The time against which ages are measured.
-///
-/// The clock may be ahead, so the result is capped by the time of the newest messages plus this
-/// node's uptime.
-fn capped_now(state: &State, uptime: Duration) -> Timestamp {
-    match state.messages.times.trusted() {
-        Timestamp(0) => Timestamp::now(), // there was no message yet
-        trusted => Timestamp::now().min(trusted.later(MAX_CLOCK_SKEW + uptime)),
+fn expiry_time(state: &State, uptime: Duration) -> Timestamp {
+    let now = state.nodes.deletion_time(Timestamp::now());
+    let newest_message = state.messages.times.trusted();
+    if newest_message == Timestamp::default() {
+        return now;
     }
+
+    // The checkpoints cannot show a jump that came before the first of them. Until the messages have reached that one,
+    // the time is capped by theirs, plus what this node has seen pass.
+    let cap = newest_message.later(MAX_CLOCK_SKEW);
+    let has_no_gap = |time: TimeCheckpoint| time.unverified_start.is_none_or(|start| start <= cap);
+    match state.nodes.time_checkpoint().is_some_and(has_no_gap) {
+        true => now,
+        false => now.min(cap.later(uptime)),
+    }
+}
+
+/// What changes when a hold on deletions ends, or the time is confirmed.
+fn time_doubts(state: &State) -> Option<(Option<DeletionHold>, Option<Timestamp>)> {
+    let checkpoint = state.nodes.time_checkpoint()?;
+    Some((checkpoint.hold, checkpoint.unverified_start))
 }

@@ -360,6 +360,8 @@ since! {
 
 since! {
     format 7:
+    /// The state has the last cluster time, and a jump of more than a day holds deletions.
+    records_time,
 }
 
 #[cfg(test)]

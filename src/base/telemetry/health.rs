@@ -234,9 +234,13 @@ checks! {
     /// budget has been 80% full for 10 seconds.
     Memory = "memory", Warning, about Node by EachNode, impact None,
         "Give the node more memory, raise `limits.memory_bytes` if the budget is full, or spread the clients over more nodes.";
-    /// A clock is more than 2 seconds off.
+    /// A node's clock is more than 2 seconds off the time that a majority of the voters has agreed on.
     Clock = "clock", Warning, about Node by Status, impact None,
-        "Run an NTP client on every machine.";
+        "Correct the clock of that machine, and run an NTP client on every machine.";
+    /// Cluster time has jumped forward by more than a day, so deletions by age are held. Or no majority of the voters
+    /// has agreed on the time since the nodes started.
+    ClusterTime = "cluster_time", Warning, about Cluster by Leader, impact None,
+        "Check the clocks, and correct those that are wrong. If deletions are held and the time is right, wait a day or run `hearth cluster confirm-time`.";
     /// The XMPP or HTTPS certificate has less than a quarter of its lifetime and less than 30 days
     /// left, or the XMPP certificate does not match the domain or, with federation, `conference.`
     /// before it. The finding is critical if the certificate has expired or is not valid yet.

@@ -79,9 +79,8 @@ pub fn disk_space(report: &NodeReport) -> Option<Finding> {
 
 fn clock_skew(report: &NodeReport) -> Option<Finding> {
     let ahead = Some(report.clock_ahead).filter(|ahead| clock::is_skewed(*ahead))?;
-    let seconds = ahead.saturating_abs() / 1000;
-    let side = if ahead > 0 { "ahead of" } else { "behind" };
-    let message = format!("the clock is {seconds} s {side} the cluster; synchronize it with NTP");
+    let offset = clock::describe_offset(ahead);
+    let message = format!("the clock is {offset} the cluster; synchronize it with NTP");
     Some(Finding::new(Check::Clock, Severity::Warning, message))
 }
 

@@ -4,19 +4,17 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hearth_base::clock::Timestamp;
+use hearth_actors::Views;
 use hearth_base::config;
 use hearth_base::ids::process;
 use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_raft::NodeId;
-use hearth_transport::cluster::HeartbeatRequest;
+use hearth_transport::cluster::{HeartbeatRequest, HeartbeatResponse};
 use uuid::Uuid;
 
 use super::duplicates::{DuplicateNodeDetector, ProcessVerdict};
 use crate::raft_group::{HeartbeatError, RaftMember, confirmed_read_index};
-
-/// Clock readings older than this are ignored.
-const MAX_CLOCK_READING_AGE: Duration = Duration::from_secs(5);
+use crate::time::{self, ClockReadings, Deadline};
 
 /// The content of a heartbeat.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,8 +28,6 @@ pub struct Heartbeat {
     pub version: String,
     /// Whether the node must not lead, because it is about to stop or its disk has stalled.
     pub draining: bool,
-    /// How far its clock is ahead of this node's, in milliseconds.
-    pub clock_ahead: Option<i64>,
     pub zone: Option<String>,
 }
 
@@ -49,18 +45,15 @@ impl Heartbeat {
             newest_format,
             version,
             draining,
-            clock,
             zone,
             ..
         } = request;
-        let here = Timestamp::local_now();
         Self {
             at,
             applied,
             formats: (format(oldest_format), format(newest_format)),
             version,
             draining,
-            clock_ahead: clock.map(|there| there.saturating_sub(here.0)),
             zone: zone.filter(|zone| config::Cluster::check_zone(zone).is_ok()),
         }
     }
@@ -73,6 +66,7 @@ pub(crate) struct HeartbeatTable {
     processes: Arc<Mutex<HashMap<NodeId, DuplicateNodeDetector>>>,
     /// The last term in which this node was the leader, and since when.
     leadership: Arc<Mutex<Option<(u64, Duration)>>>,
+    pub(crate) clocks: ClockReadings,
 }
 
 impl HeartbeatTable {
@@ -88,25 +82,6 @@ impl HeartbeatTable {
     /// The last heartbeat of a node.
     pub(crate) fn of(&self, node: NodeId) -> Option<Heartbeat> {
         self.latest().get(&node).cloned()
-    }
-
-    /// Cluster time: the median of all recently reported clocks. With an even number, the middle
-    /// value that is closer to this node's clock.
-    pub(crate) fn time(&self, now: Duration) -> Timestamp {
-        let latest = self.latest();
-        let fresh = latest
-            .values()
-            .filter(|heartbeat| now.saturating_sub(heartbeat.at) <= MAX_CLOCK_READING_AGE);
-        let mut ahead: Vec<i64> = fresh
-            .filter_map(|heartbeat| heartbeat.clock_ahead)
-            .collect();
-        ahead.sort_unstable();
-
-        let Timestamp(here) = Timestamp::local_now();
-        let middle = [ahead.len().saturating_sub(1) / 2, ahead.len() / 2];
-        let middle = middle.into_iter().filter_map(|at| ahead.get(at));
-        let nearest = middle.min_by_key(|ahead| ahead.saturating_abs());
-        Timestamp(here.saturating_add(nearest.copied().unwrap_or(0)))
     }
 
     /// When this node became the leader in this term, taken as the time of the first call.
@@ -172,17 +147,18 @@ fn check_not_duplicate(
     }
 }
 
-/// Records a heartbeat on the leader and returns the commit index. `None` if this node cannot
+/// Records a heartbeat on the leader and returns the response. `None` if this node cannot
 /// confirm its leadership.
 ///
 /// # Errors
-/// The sender is no longer a member, or is a duplicate process of a node.
+/// The sender is no longer a member, or is a duplicate process of a node. Or this node has no cluster time yet.
 pub(crate) async fn receive_heartbeat(
     group: &impl RaftMember,
+    views: &Views,
     heartbeats: &HeartbeatTable,
     from: NodeId,
     request: HeartbeatRequest,
-) -> Result<Option<u64>, HeartbeatError> {
+) -> Result<Option<HeartbeatResponse>, HeartbeatError> {
     if group.leader() != Some(group.me()) {
         return Ok(None);
     }
@@ -190,14 +166,22 @@ pub(crate) async fn receive_heartbeat(
     let is_member = group.address_of(from).is_some();
     if is_member {
         check_not_duplicate(group, heartbeats, from, &request)?;
+        heartbeats
+            .clocks
+            .record(from, &request, group.local_clocks().monotonic);
         heartbeats.record(from, Heartbeat::from_request(group.now(), request));
     }
 
     // The sender stops when it is told of its removal, so only a confirmed leader may say so.
-    match confirmed_read_index(group).await {
-        Some(_) if !is_member => {
-            Err(HeartbeatError::Removed("this node was removed from the cluster; move its data directory away and start it again, so that it joins as a new node".to_owned()))
-        }
-        index => Ok(index),
+    let Some(index) = confirmed_read_index(group).await else {
+        return Ok(None);
+    };
+    if !is_member {
+        return Err(HeartbeatError::Removed("this node was removed from the cluster; move its data directory away and start it again, so that it joins as a new node".to_owned()));
     }
+
+    // The response lets the sender serve, which it must not do by its own clock.
+    let decided = time::decide(group, &heartbeats.clocks, &views.load(), Deadline::Pending);
+    let decided = decided.ok_or_else(|| HeartbeatError::Temporary(time::UNDECIDED.to_owned()))?;
+    Ok(Some(time::encode_response(index, decided)))
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use hearth_actors::Views;
-use hearth_base::clock::{self, Timestamp};
+use hearth_base::clock::Timestamp;
 use hearth_base::sync::Mutex;
 use hearth_raft::NodeId;
 use hearth_state::nodes::{Command as Nodes, ExpectedTolerance, NodeZone};
@@ -189,7 +189,6 @@ impl<G: RaftMember> Reconciler<G> {
 
         let leader_since = self.heartbeats.leader_since(term, now);
         self.heartbeats.record(me, self.own_heartbeat(now));
-        clock::set_cluster_time(self.heartbeats.time(now));
 
         let state = self.views.load();
         let nodes = &state.nodes;
@@ -281,7 +280,6 @@ impl<G: RaftMember> Reconciler<G> {
             formats: self.own.formats,
             version: hearth_base::version::with_commit(),
             draining: self.own.is_draining(),
-            clock_ahead: Some(0),
             zone: self.own.zone.clone(),
         }
     }

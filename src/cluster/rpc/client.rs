@@ -2,20 +2,19 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
-use hearth_base::clock::{self, Timestamp};
 use hearth_base::sync::Mutex;
 use hearth_raft::{MemberAddress, NodeId};
 use hearth_transport::cluster::cluster_client::ClusterClient;
 use hearth_transport::cluster::{
     CompactRequest, CompactResponse, DrainRequest, DrainResponse, FindDamageRequest,
-    FindDamageResponse, HeartbeatRequest, HistoryRequest, HistoryResponse, JoinRequest,
-    JoinResponse, PingRequest, ProbeRequest, ProbeResponse, ReadIndexRequest, ReadTableRequest,
-    ReadTableResponse, RemoveRequest, RemoveResponse, ScrubRequest, ScrubResponse, ShareRequest,
-    ShareResponse, StatusRequest, StatusResponse, SuspectsRequest, TransferRequest,
-    TransferResponse,
+    FindDamageResponse, HeartbeatRequest, HeartbeatResponse, HistoryRequest, HistoryResponse,
+    JoinRequest, JoinResponse, PingRequest, ProbeRequest, ProbeResponse, ReadIndexRequest,
+    ReadTableRequest, ReadTableResponse, RemoveRequest, RemoveResponse, ScrubRequest,
+    ScrubResponse, ShareRequest, ShareResponse, StatusRequest, StatusResponse, SuspectsRequest,
+    TransferRequest, TransferResponse,
 };
 use hearth_transport::{Dialer, NodeName, PeerName};
 use tokio::runtime::Handle;
@@ -33,8 +32,6 @@ pub(crate) const MAX_MESSAGE_BYTES: usize = 64 * 1024 * 1024;
 const FILE_WINDOW: u32 = 1024 * 1024;
 /// The timeout for short RPCs, which includes the leader's round trip to a quorum.
 const RPC_TIMEOUT: Duration = Duration::from_secs(2);
-/// A heartbeat response that takes longer than this is not used to adjust cluster time.
-const MAX_CLOCK_SYNC_LATENCY: Duration = Duration::from_millis(1500);
 /// The timeout for membership changes and other administrative RPCs.
 const ADMIN_RPC_TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -163,20 +160,16 @@ impl PeerClient {
         leader: NodeId,
         address: &MemberAddress,
         heartbeat: HeartbeatRequest,
-    ) -> Result<u64, Status> {
+    ) -> Result<HeartbeatResponse, Status> {
         let mut client = self.connection(leader, address).client.clone();
-        let sent_at = Instant::now();
         let response = within(RPC_TIMEOUT, client.heartbeat(heartbeat)).await?;
-        // The timestamp in a slow response is too imprecise.
-        if let Some(time) = response
-            .time
-            .filter(|_| sent_at.elapsed() < MAX_CLOCK_SYNC_LATENCY)
-        {
-            clock::set_cluster_time(Timestamp(time));
+
+        match response.index {
+            Some(_) => Ok(response),
+            None => Err(Status::unavailable(
+                "the node cannot confirm its leadership",
+            )),
         }
-        response
-            .index
-            .ok_or_else(|| Status::unavailable("the node cannot confirm its leadership"))
     }
 
     /// Waits for the response without a timeout. Returns how long the node has delayed it, if it says so.

@@ -228,12 +228,16 @@ impl Calls for ClusterService {
     async fn heartbeat(&self, request: Request<HeartbeatRequest>) -> RpcResult<HeartbeatResponse> {
         let (cluster, from) = self.for_member(&request)?;
         let heartbeat = request.into_inner();
-        match receive_heartbeat(&cluster.group, &cluster.heartbeats, from, heartbeat).await {
-            Ok(index) => {
-                let time = cluster.heartbeats.time(cluster.group.now());
-                let time = index.is_some().then_some(time.0);
-                Ok(Response::new(HeartbeatResponse { index, time }))
-            }
+        match receive_heartbeat(
+            &cluster.group,
+            &cluster.views,
+            &cluster.heartbeats,
+            from,
+            heartbeat,
+        )
+        .await
+        {
+            Ok(response) => Ok(Response::new(response.unwrap_or_default())),
             Err(HeartbeatError::Removed(reason)) => Err(Status::failed_precondition(reason)),
             Err(HeartbeatError::Temporary(reason)) => Err(Status::unavailable(reason)),
         }

@@ -131,11 +131,11 @@ impl LogBatch {
 
 /// Whether an idle cluster also proposes this command.
 fn is_bookkeeping(command: &Command) -> bool {
-    use nodes::Command::{PinState, RecordBackup, RecordFollower, RecordSync};
+    use nodes::Command::{PinState, RecordBackup, RecordFollower, RecordSync, RecordTime};
 
     matches!(
         command,
-        Command::Nodes(PinState | RecordBackup | RecordFollower(_) | RecordSync(_))
+        Command::Nodes(PinState | RecordBackup | RecordFollower(_) | RecordSync(_) | RecordTime(_))
             | Command::Keys(hearth_state::keys::Command::Touch { .. })
     )
 }

@@ -258,6 +258,14 @@ pub struct LeadershipTransfer {
     pub name: String,
 }
 
+/// The result of confirming cluster time.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct ConfirmedTime {
+    /// The time that was confirmed.
+    pub time: DateTime,
+}
+
 /// What the voters tolerate while all of them are up.
 #[derive(Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]

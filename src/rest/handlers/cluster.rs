@@ -15,8 +15,8 @@ use super::prelude::*;
 use crate::bodies::DateTime;
 use crate::bodies::cluster::{
     AcceptedTolerance, ArchiveRetention, ClusterHealth, ClusterMember, ClusterMembers,
-    ClusterStatus, ClusterZone, Compaction, FormatUpgrade, HealthFinding, HeldRetention,
-    LeadershipTransfer, NodeDrain, NodeLink, NodeMaintenance, NotificationRecipient,
+    ClusterStatus, ClusterZone, Compaction, ConfirmedTime, FormatUpgrade, HealthFinding,
+    HeldRetention, LeadershipTransfer, NodeDrain, NodeLink, NodeMaintenance, NotificationRecipient,
     NotificationTest, SetAside, StateChecksum, UnarchivedMessages, UpgradeBlocker, Worker,
 };
 
@@ -138,6 +138,19 @@ async fn retention(call: &Call) -> Result<Json<ArchiveRetention>> {
 async fn confirm_retention(call: &Call) -> Result<Json<ArchiveRetention>> {
     let status = call.service.retention.confirm(&call.caller).await?;
     Ok(retention_response(status))
+}
+
+/// Confirm cluster time.
+///
+/// After cluster time has jumped forward by more than a day, deletions by age are held for a day, and the health check
+/// `cluster_time` warns. This states that the current time is right, and so **deletes what is beyond its retention**
+/// within seconds. Only administrators can call it. Returns 503 while the cluster writes a store format before 7.
+#[endpoint(POST "/hearth/v1/cluster/time/confirmation", CLUSTERING, strict)]
+async fn confirm_time(call: &Call) -> Result<Json<ConfirmedTime>> {
+    let time = call.service.cluster.confirm_time(&call.caller).await?;
+    Ok(Json(ConfirmedTime {
+        time: DateTime(time),
+    }))
 }
 
 /// Discard the unarchived messages that releases before 0.5 have kept.

@@ -121,7 +121,8 @@ impl ArchiveManager {
             }
         }
         if !caller.is_dry_run() {
-            self.discard_unlisted(Timestamp::now(), on_progress).await?;
+            let now = self.backend.local().nodes.deletion_time(Timestamp::now());
+            self.discard_unlisted(now, on_progress).await?;
         }
         Ok(count)
     }

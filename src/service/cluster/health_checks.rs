@@ -77,6 +77,7 @@ impl ClusterManager {
             checks,
         );
         self.start_limit_checks();
+        self.start_time_worker();
         self.notifier.start();
         self.start_maintenance_workers();
     }

@@ -11,6 +11,7 @@
 //! notifications   tells operators about incidents
 //! silences        mutes the notifications about a check or a node
 //! reliability     health checks for crashes, panics, elections, server errors, backups and redundancy
+//! time            records cluster time, and warns when it has jumped or no majority agrees on it
 //! tolerance       notices when the voters tolerate less than they once did
 //! metrics         Prometheus metrics
 //! nodes           cluster status in the terms of Openfire's API
@@ -29,6 +30,7 @@ pub mod nodes;
 pub mod notifications;
 mod reliability;
 pub mod silences;
+mod time;
 mod tolerance;
 
 use std::collections::BTreeMap;

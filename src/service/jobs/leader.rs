@@ -49,7 +49,8 @@ impl JobManager {
     /// Executes the next chunk of each job that is within its rate limit, and removes expired jobs.
     /// Returns whether there was any work.
     async fn advance_jobs(&self, pacers: &mut HashMap<u64, Pacer>) -> Result<bool, ServiceError> {
-        let (now, state) = (Timestamp::now(), self.backend.local());
+        let state = self.backend.local();
+        let now = state.nodes.deletion_time(Timestamp::now());
         pacers.retain(|number, _| match state.jobs.get(*number) {
             Some(job) if job.is_finished() => {
                 tracing::info!(

@@ -1,5 +1,7 @@
 //! Converts sizes and durations between ordinary units and the unit that a property stores.
 
+pub use hearth_base::clock::rounded_duration;
+
 use super::topics::Unit;
 
 /// A unit in bytes or milliseconds, with its singular, its plural and its other spellings.
@@ -72,16 +74,6 @@ pub fn rounded_size(bytes: u64) -> String {
             }
         },
     )
-}
-
-/// A measured time, rounded down: `4 min`.
-pub fn rounded_duration(seconds: u64) -> String {
-    match seconds {
-        0..60 => format!("{seconds} s"),
-        60..3600 => format!("{} min", seconds / 60),
-        3600..172_800 => format!("{} h", seconds / 3600),
-        _ => format!("{} days", seconds / 86_400),
-    }
 }
 
 /// The amount in the stored unit, which is also that of a plain number. Nothing is rounded.

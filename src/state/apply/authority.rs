@@ -402,7 +402,9 @@ fn needs_administrator(command: &Command) -> bool {
         command,
         Command::Certificates(_)
             | Command::CommunicationRules(_)
-            | Command::Nodes(crate::nodes::Command::SetRetention(_))
+            | Command::Nodes(
+                crate::nodes::Command::SetRetention(_) | crate::nodes::Command::ConfirmTime
+            )
             | Command::Messages(messages::Command::ReleaseRetention(_))
     )
 }

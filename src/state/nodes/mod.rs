@@ -8,6 +8,7 @@ mod retention;
 mod rewind;
 #[cfg(test)]
 mod tests;
+mod time;
 mod tolerance;
 
 use std::net::IpAddr;
@@ -24,6 +25,7 @@ pub use self::backup_followers::{
 };
 pub use self::retention::{ArchiveLimits, Retention, RetentionChange, longest};
 pub use self::rewind::Rewind;
+pub use self::time::{DeletionHold, TimeCheckpoint, TimeReport};
 pub use self::tolerance::{ExpectedTolerance, Tolerance};
 use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
@@ -109,6 +111,12 @@ pub enum Command {
     /// Refused with [`Refusal::PreconditionFailed`] if no backup follower has this id.
     #[serde(serialize_with = "Since::<6>::variant")]
     RetireFollower(String),
+    /// Refused with [`Refusal::PreconditionFailed`] if the report does not follow the last checkpoint.
+    #[serde(serialize_with = "Since::<7>::variant")]
+    RecordTime(TimeReport),
+    /// An administrator vouches for the time of this entry, which ends a [`DeletionHold`].
+    #[serde(serialize_with = "Since::<7>::unit")]
+    ConfirmTime,
 }
 
 /// All nodes that are up, the format that they write, the limits of their archive, and when they were backed up.
@@ -130,6 +138,7 @@ pub struct Nodes {
     synced_users: Option<u64>,
     expected_tolerance: Option<ExpectedTolerance>,
     last_rewind: Option<Rewind>,
+    time: Option<TimeCheckpoint>,
     pub backup_followers: BackupFollowers,
 }
 
@@ -159,6 +168,8 @@ enum Record {
     Rewind(Rewind),
     #[serde(serialize_with = "Since::<6>::variant")]
     BackupFollower(BackupFollower),
+    #[serde(serialize_with = "Since::<7>::variant")]
+    Time(TimeCheckpoint),
 }
 
 impl Default for Nodes {
@@ -177,6 +188,7 @@ impl Default for Nodes {
             synced_users: None,
             expected_tolerance: None,
             last_rewind: None,
+            time: None,
             backup_followers: BackupFollowers::default(),
         }
     }
@@ -231,6 +243,25 @@ impl Nodes {
         self.last_rewind = Some(rewind);
         self.backup_followers.start_over(cx);
         Ok(Output::with_effect(Effect::Rewound(rewind)))
+    }
+
+    /// `None` before format 7, and until its first leader has recorded the time.
+    pub fn time_checkpoint(&self) -> Option<TimeCheckpoint> {
+        self.time
+    }
+
+    /// The time at which to measure the age of data before deleting it: `now`, unless a jump holds deletions.
+    pub fn deletion_time(&self, now: Timestamp) -> Timestamp {
+        self.time.map_or(now, |time| time.deletion_time(now))
+    }
+
+    fn record_time(&mut self, report: TimeReport) -> Result<Output, Refusal> {
+        if report.previous != self.time.map(|time| time.at) {
+            return Err(Refusal::PreconditionFailed);
+        }
+
+        self.time = Some(TimeCheckpoint::after(self.time, report));
+        Ok(Output::default())
     }
 
     /// Whether `xmpp.archive_days` differs from its default.
@@ -424,6 +455,11 @@ impl Collection for Nodes {
                 self.backup_followers.retire(&id)?;
                 Ok(Output::default())
             }
+            Command::RecordTime(report) => self.record_time(report),
+            Command::ConfirmTime => {
+                self.time = Some(TimeCheckpoint::confirmed(cx.at));
+                Ok(Output::default())
+            }
             Command::RecordSync(users) => {
                 self.synced_users = Some(users);
                 Ok(Output::default())
@@ -490,6 +526,7 @@ impl Collection for Nodes {
                 .chain(self.synced_users.map(Record::SyncedUsers))
                 .chain(self.expected_tolerance.map(Record::ExpectedTolerance))
                 .chain(self.last_rewind.map(Record::Rewind))
+                .chain(self.time.map(Record::Time))
                 .chain(
                     self.backup_followers
                         .iter()
@@ -520,6 +557,7 @@ impl Collection for Nodes {
             Record::ExpectedTolerance(expected) => self.expected_tolerance = Some(expected),
             Record::Rewind(rewind) => self.last_rewind = Some(rewind),
             Record::BackupFollower(follower) => self.backup_followers.put(follower),
+            Record::Time(time) => self.time = Some(time),
             Record::SyncedUsers(users) => self.synced_users = Some(users),
             Record::Retention(retention) => self.retention = Some(retention),
         }
@@ -574,6 +612,18 @@ pub mod arbitrary {
                 .prop_map(|(node, zone)| Command::SetZone(NodeZone { node, zone })),
             proptest::option::of(1..12u64).prop_map(Command::PinLeader),
             Just(Command::RecordBackup),
+            (0..3i64, proptest::option::of(0..3i64), 0..3u64).prop_map(
+                |(now, previous, elapsed)| {
+                    // Two days apart, so that each step is a jump.
+                    let time = |step: i64| Timestamp(step * 2 * hearth_base::clock::DAY_MS);
+                    Command::RecordTime(TimeReport {
+                        now: time(now),
+                        previous: previous.map(time),
+                        elapsed_ms: elapsed * 100_000_000,
+                    })
+                }
+            ),
+            Just(Command::ConfirmTime),
             ("[ab]", proptest::option::of(1..12u64)).prop_map(|(id, archived)| {
                 let target = "s3://bucket".into();
                 Command::RecordFollower(FollowerReport {

@@ -40,9 +40,10 @@ pub(super) fn is_retained(state: &State, link: &LinkId, queued: &Queued) -> bool
             ..
         }
     );
+    let now = state.nodes.deletion_time(Timestamp::now());
     is_cancellation
         && state.federation.queues.sender(link, queued.id).is_none()
-        && queued.since >= Timestamp::now().earlier(CANCELLATION_TIMEOUT)
+        && queued.since >= now.earlier(CANCELLATION_TIMEOUT)
 }
 
 fn parse(stanza: &StanzaText) -> Option<Element> {

@@ -30,6 +30,7 @@ const NOT_DRAWN: [(&str, &[&str]); 9] = [
             "PUT /hearth/v1/certificate",
             "DELETE /hearth/v1/certificate",
             "POST /hearth/v1/cluster/compact",
+            "POST /hearth/v1/cluster/time/confirmation",
             "POST /hearth/v1/cluster/tolerance/acceptance",
             "POST /hearth/v1/cluster/drain",
             "DELETE /hearth/v1/cluster/drain",

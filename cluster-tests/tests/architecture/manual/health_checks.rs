@@ -30,7 +30,7 @@ fn further_reading(check: Check) -> Option<(&'static str, &'static str)> {
             "Keys that must match",
             "operations/configuration.md#keys-that-must-match",
         ),
-        Check::Clock => ("Clock skew", "operations/cluster.md#clock-skew"),
+        Check::Clock | Check::ClusterTime => ("Clocks", "operations/clocks.md"),
         Check::Certificate => ("TLS", "operations/tls.md"),
         Check::LdapSync => ("LDAP", "guides/ldap.md"),
         Check::LdapTls => ("LDAP without TLS", "guides/ldap.md#ldap-without-tls"),

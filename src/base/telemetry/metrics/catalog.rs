@@ -140,8 +140,8 @@ metrics! {
     /// Disk usage of the Raft log (`log`), the archive and the other tables (`tables`), the archive's
     /// index (`index`), snapshots (`snapshots`) and uploaded files (`files`).
     DISK_BYTES: Gauge = "hearth_disk_bytes" [part];
-    /// Clock skew: how far this machine's clock is ahead of cluster time, which is the median of
-    /// all clocks.
+    /// Clock skew: how far this machine's clock is ahead of cluster time, on which a majority of
+    /// the voters agrees. 0 while there has been no agreement.
     CLOCK_AHEAD_SECONDS: Gauge = "hearth_clock_ahead_seconds";
     /// Space available to this node on the disk of its data directory.
     DISK_FREE_BYTES: Gauge = "hearth_disk_free_bytes";

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use hearth_base::sync::Mutex;
 use hearth_raft::PeerAddresses;
 use hearth_transport::cluster::HeartbeatRequest;
+use hearth_transport::cluster::HeartbeatResponse;
 use tokio::sync::Semaphore;
 
 use super::*;
@@ -189,7 +190,11 @@ impl RaftMember for MockGroup {
         Ok(())
     }
 
-    async fn heartbeat(&self, _: NodeId, _: HeartbeatRequest) -> Result<u64, HeartbeatError> {
+    async fn heartbeat(
+        &self,
+        _: NodeId,
+        _: HeartbeatRequest,
+    ) -> Result<HeartbeatResponse, HeartbeatError> {
         Err(HeartbeatError::Temporary("it leads itself".into()))
     }
 
@@ -234,7 +239,6 @@ fn leader() -> (MockGroup, MembershipAdmin<MockGroup>) {
             formats: (1, 2),
             version: String::new(),
             draining: false,
-            clock_ahead: None,
             zone: None,
         },
     );

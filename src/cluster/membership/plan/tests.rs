@@ -24,7 +24,6 @@ pub(super) fn view(voters: NodeId, learners: NodeId) -> ClusterView {
         formats: (1, 2),
         version: "1".into(),
         draining: false,
-        clock_ahead: None,
         zone: None,
     };
     let seen = |id| MemberView {
@@ -245,7 +244,6 @@ fn a_format_is_raised_once_every_member_reads_it() {
         formats,
         version: "1".into(),
         draining: false,
-        clock_ahead: None,
         zone: None,
     };
     seen.members[2].heartbeat = Some(heartbeat((1, 1)));

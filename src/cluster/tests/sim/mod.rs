@@ -13,7 +13,7 @@
 //! process      implements the traits of          machine    Raft's state machine
 //!              `raft_group`                      disk       storage that loses unsynced writes
 //! net, link    calls that get lost or come late  rng, flag  helpers
-//! runtime      the executor, with virtual time
+//! runtime      the executor, with virtual time   clocks     steps wall clocks, and checks cluster time
 //! ```
 //!
 //! Everything runs on one thread in virtual time, so nothing here may use threads, or tokio's
@@ -22,6 +22,7 @@
 
 mod checker;
 mod clients;
+mod clocks;
 mod disk;
 mod flag;
 mod link;

@@ -8,11 +8,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hearth_actors::Views;
+use hearth_base::clock::{ClusterClock, LocalClocks};
 use hearth_base::sync::Mutex;
 use hearth_raft::{
     ApplyProgress, ElectionHints, MemberAddress, NodeId, Payload, PeerAddresses, member_addresses,
 };
-use hearth_transport::cluster::{HeartbeatRequest, JoinRequest, JoinResponse};
+use hearth_transport::cluster::{HeartbeatRequest, HeartbeatResponse, JoinRequest, JoinResponse};
 use openraft::async_runtime::WatchReceiver;
 use openraft::impls::BasicNode;
 use openraft::raft::TransferLeaderRequest;
@@ -21,6 +22,7 @@ use tokio::sync::watch;
 use uuid::Uuid;
 
 use super::checker::Checker;
+use super::clocks::WallClock;
 use super::flag::Flag;
 use super::net::Net;
 use super::runtime::SimRuntime;
@@ -84,6 +86,10 @@ pub(crate) struct Inner {
     pub stopped: watch::Sender<Option<String>>,
     pub net: Net,
     pub checker: Checker,
+    pub wall_clock: WallClock,
+    /// The origin of its monotonic clock.
+    started_at: Duration,
+    cluster_clock: ClusterClock,
     raft: OnceLock<Raft>,
     read_index_rounds: CoalescedQuery<Result<u64, RaftCallError>>,
 }
@@ -98,7 +104,14 @@ impl std::ops::Deref for Process {
 
 impl Process {
     /// Creates a process that runs nothing yet.
-    pub(crate) fn new(host: usize, id: NodeId, own: LocalNode, net: Net, checker: Checker) -> Self {
+    pub(crate) fn new(
+        host: usize,
+        id: NodeId,
+        own: LocalNode,
+        wall_clock: WallClock,
+        net: Net,
+        checker: Checker,
+    ) -> Self {
         let on = || Flag::new(true);
         let inner = Inner {
             host,
@@ -119,6 +132,9 @@ impl Process {
             stopped: watch::channel(None).0,
             net,
             checker,
+            wall_clock,
+            started_at: now(),
+            cluster_clock: ClusterClock::default(),
             raft: OnceLock::new(),
             read_index_rounds: CoalescedQuery::default(),
         };
@@ -345,6 +361,17 @@ impl RaftMember for Process {
         now()
     }
 
+    fn local_clocks(&self) -> LocalClocks {
+        LocalClocks {
+            wall: self.wall_clock.read(),
+            monotonic: (now() - self.started_at).as_millis().try_into().unwrap(),
+        }
+    }
+
+    fn cluster_clock(&self) -> &ClusterClock {
+        &self.cluster_clock
+    }
+
     fn set_lease(&self, end: Option<Duration>) {
         *self.lease_end.lock() = end.unwrap_or_default();
         let valid = self.serves();
@@ -450,11 +477,20 @@ impl RaftMember for Process {
         &self,
         leader: NodeId,
         heartbeat: HeartbeatRequest,
-    ) -> Result<u64, HeartbeatError> {
+    ) -> Result<HeartbeatResponse, HeartbeatError> {
         let from = self.id;
         let receive = move |process: Process| {
             let heartbeat = heartbeat.clone();
-            async move { receive_heartbeat(&process, &process.heartbeats, from, heartbeat).await }
+            async move {
+                receive_heartbeat(
+                    &process,
+                    &process.views,
+                    &process.heartbeats,
+                    from,
+                    heartbeat,
+                )
+                .await
+            }
         };
         let response = self.at_leader(leader, RPC_TIMEOUT, receive).await;
         if response.is_none() {

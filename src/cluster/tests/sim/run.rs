@@ -15,7 +15,7 @@ use super::runtime::SimRuntime;
 use super::server::{Server, Setup};
 use super::types::now;
 use super::world::World;
-use super::{maintenance, nemesis, operator, placement, promises};
+use super::{clocks, maintenance, nemesis, operator, placement, promises};
 use crate::membership::plan::Timeouts;
 use crate::raft_group::{RaftClient, RaftMember};
 
@@ -168,6 +168,7 @@ async fn run(rng: Rng, checker: Checker) {
     let playbook = plan
         .has_maintenance
         .then(|| SimRuntime::spawn(maintenance::run(world.clone(), client.clone())));
+    clocks::start(&world, now() + plan.fault_duration);
     nemesis::run(world.clone(), now() + plan.fault_duration).await;
     if SimRuntime::timeout(RECOVERY_TIMEOUT, removals)
         .await
@@ -192,6 +193,7 @@ async fn run(rng: Rng, checker: Checker) {
     // A turn may have been granted after its client had given up.
     maintenance::end(&world, &client, None).await;
     settle(&world, &client).await;
+    clocks::check_convergence(&world).await;
     if plan.has_zones && !world.checker.has_violations() {
         placement::check(&world, &client, plan.setup.timeouts).await;
         recover(&world, hosts).await;

@@ -108,6 +108,7 @@ impl Server {
         let heartbeat_sender = HeartbeatSender {
             group: process.clone(),
             announcer: announcer.clone(),
+            clocks: heartbeats.clocks.clone(),
             stopped: process.stopped.clone(),
         };
         let reconciler = Reconciler {
@@ -128,6 +129,7 @@ impl Server {
         process.spawn_while_staying(announcer.run());
         process.spawn_while_staying(reconciler.run(setup.timeouts));
         process.spawn_while_staying(failover.run());
+        process.spawn_while_staying(super::clocks::record(process.clone()));
         let (proposer, reads) = (
             Proposer::new(process.clone(), views.clone()),
             Reads::new(process.clone(), views),

@@ -11,6 +11,7 @@ use openraft::AsyncRuntime;
 use uuid::Uuid;
 
 use super::checker::Checker;
+use super::clocks::WallClock;
 use super::disk::Disk;
 use super::net::Net;
 use super::process::Process;
@@ -28,6 +29,7 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
 pub(crate) struct Host {
     pub number: usize,
     pub disk: Disk,
+    pub wall_clock: WallClock,
     pub uuid: Uuid,
     pub zone: Option<String>,
     /// Its Raft id, after it has joined.
@@ -80,6 +82,7 @@ impl World {
         hosts.push(Host {
             number,
             disk,
+            wall_clock: WallClock::default(),
             uuid,
             node: None,
             newest,
@@ -183,7 +186,14 @@ impl World {
             founding_members: 0,
             draining: Arc::default(),
         };
-        let process = Process::new(host, id, own, self.net.clone(), self.checker.clone());
+        let process = Process::new(
+            host,
+            id,
+            own,
+            me.wall_clock.clone(),
+            self.net.clone(),
+            self.checker.clone(),
+        );
         Server::start(process, &me.disk, &self.setup, self.address(&me).host_port).await;
         self.with(host, |host| host.starts += 1);
     }

@@ -147,6 +147,7 @@ pub(super) fn details(problem: &Problem) -> String {
         | Check::Redundancy
         | Check::Connectivity
         | Check::Configuration
+        | Check::ClusterTime
         | Check::Zones
         | Check::Readiness
         | Check::Versions => "cluster".into(),

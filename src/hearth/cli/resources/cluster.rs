@@ -117,6 +117,12 @@ static VERBS: &[Verb] = &[
     )
     .care(ConfirmPolicy::Ask),
     verb(
+        "confirm-time",
+        "Confirm that the time is right after a jump, and delete what is beyond its retention",
+        &api::cluster::CONFIRM_TIME,
+    )
+    .care(ConfirmPolicy::Ask),
+    verb(
         "remove",
         "Remove a node from the cluster permanently; move its data directory away afterwards",
         &api::cluster::REMOVE,

@@ -225,7 +225,12 @@ impl SyncRun<'_> {
     /// Users missing since before this time are deleted. `None` if deletion is disabled.
     pub(super) fn deletion_cutoff(&self, state: &State) -> Option<Timestamp> {
         let days = Some(LDAP_REMOVAL_DAYS.get(state)).filter(|days| *days > 0)?;
-        Some(Timestamp::now().earlier(DAY * days))
+        Some(
+            state
+                .nodes
+                .deletion_time(Timestamp::now())
+                .earlier(DAY * days),
+        )
     }
 
     /// The percentage of users that may go missing in one sync without confirmation.

@@ -1,32 +1,23 @@
 //! Timestamps, and the only code that reads the wall clock.
 //!
-//! Cluster time is the median of the nodes' clocks. A node whose clock is skewed uses cluster time
-//! instead of its own. Otherwise logins and API keys would expire early on that node, and messages
-//! would get wrong timestamps.
+//! A node whose clock is skewed uses cluster time instead of its own. Otherwise logins and API keys
+//! would expire early on that node, and messages would get wrong timestamps.
+
+mod cluster;
 
 use std::sync::LazyLock;
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Duration, Instant, SystemTime};
 
 use chrono::{DateTime, SecondsFormat};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub use self::cluster::{Basis, CLUSTER_CLOCK, ClusterClock, ClusterTime, LocalClocks, is_skewed};
+
 /// 24 hours. Days are counted in UTC, which has no daylight saving time.
 pub const DAY: Duration = Duration::from_secs(24 * 3600);
 /// [`DAY`] in milliseconds, the unit of a [`Timestamp`].
 pub const DAY_MS: i64 = DAY.as_millis() as i64;
-
-/// How far the local clock may differ from cluster time, in milliseconds.
-const MAX_CLOCK_SKEW_MS: i64 = 2_000;
-
-/// Cluster time at the origin of this process's monotonic clock, or [`UNSYNCED`]. A step of the
-/// local clock does not change it.
-static MONOTONIC_ORIGIN: AtomicI64 = AtomicI64::new(UNSYNCED);
-const UNSYNCED: i64 = i64::MIN;
-
-/// How far the local clock is ahead of cluster time, in milliseconds.
-static OFFSET_MS: AtomicI64 = AtomicI64::new(0);
 
 /// Milliseconds on a monotonic clock, counted from the first call.
 pub fn monotonic() -> i64 {
@@ -37,7 +28,9 @@ pub fn monotonic() -> i64 {
 /// Moves the wall clock and [`monotonic`] of the whole process, for tests.
 #[cfg(feature = "testing")]
 pub mod testing {
-    use super::{AtomicI64, Duration, Ordering, millis};
+    use std::sync::atomic::{AtomicI64, Ordering};
+
+    use super::{Duration, millis};
 
     static SKIPPED_MS: AtomicI64 = AtomicI64::new(0);
 
@@ -80,29 +73,27 @@ pub fn duration_seconds(text: &str) -> Option<i64> {
     Some(i64::from(number.parse::<u32>().ok()?) * unit)
 }
 
-/// Records the current cluster time.
-pub fn set_cluster_time(time: Timestamp) {
-    let ahead = Timestamp::local_now().0.saturating_sub(time.0);
-    let before = OFFSET_MS.swap(ahead, Ordering::Relaxed);
-    MONOTONIC_ORIGIN.store(time.0.saturating_sub(monotonic()), Ordering::Relaxed);
-    match (is_skewed(before), is_skewed(ahead)) {
-        (false, true) => tracing::warn!(
-            seconds = ahead / 1000,
-            "the local clock differs from cluster time, which is used instead: correct the clock and enable NTP"
-        ),
-        (true, false) => tracing::info!("the local clock is back in sync with cluster time"),
-        _ => {}
+/// A measured time, rounded down: `4 min`.
+pub fn rounded_duration(seconds: u64) -> String {
+    match seconds {
+        0..60 => format!("{seconds} s"),
+        60..3600 => format!("{} min", seconds / 60),
+        3600..172_800 => format!("{} h", seconds / 3600),
+        _ => format!("{} days", seconds / 86_400),
     }
 }
 
-/// Whether an offset from cluster time, in milliseconds, exceeds the tolerance.
-pub fn is_skewed(ahead: i64) -> bool {
-    ahead.saturating_abs() > MAX_CLOCK_SKEW_MS
+/// How one clock differs from another, given in milliseconds: `3 h ahead of` or `25 days behind`.
+pub fn describe_offset(ahead: i64) -> String {
+    // A step of three hours is measured as a few milliseconds less.
+    let seconds = ahead.unsigned_abs().saturating_add(500) / 1000;
+    let side = if ahead > 0 { "ahead of" } else { "behind" };
+    format!("{} {side}", rounded_duration(seconds))
 }
 
-/// How far the local clock is ahead of cluster time, in milliseconds.
+/// How far the local clock is ahead of cluster time, in milliseconds. See [`ClusterClock::ahead`].
 pub fn ahead() -> i64 {
-    OFFSET_MS.load(Ordering::Relaxed)
+    CLUSTER_CLOCK.ahead(LocalClocks::read())
 }
 
 /// Milliseconds since 1970-01-01T00:00:00Z, negative before.
@@ -129,19 +120,7 @@ impl Timestamp {
     /// The replicated state must never call this. Commands carry their time, so that a replay has
     /// the same effect.
     pub fn now() -> Self {
-        let own = Self::local_now();
-        match MONOTONIC_ORIGIN.load(Ordering::Relaxed) {
-            UNSYNCED => own,
-            origin => own.unless_far_from(Self(origin.saturating_add(monotonic()))),
-        }
-    }
-
-    /// Prefers the local clock, which is more precise, unless it is skewed.
-    fn unless_far_from(self, agreed: Self) -> Self {
-        match is_skewed(self.0.saturating_sub(agreed.0)) {
-            true => agreed,
-            false => self,
-        }
+        CLUSTER_CLOCK.now(LocalClocks::read())
     }
 
     /// Reads the local wall clock.
@@ -158,6 +137,11 @@ impl Timestamp {
 
     pub fn millis(self) -> i64 {
         self.0
+    }
+
+    /// Negative if `other` is later. Saturates.
+    pub fn millis_since(self, other: Self) -> i64 {
+        self.0.saturating_sub(other.0)
     }
 
     /// The time since the epoch. Zero before it.
@@ -205,16 +189,9 @@ mod tests {
     }
 
     #[test]
-    fn a_skewed_clock_is_ignored() {
-        let (own, day) = (Timestamp(1_800_000_000_000), 24 * 3600 * 1000);
-        for (agreed, time) in [
-            (own.0 + 5, own.0),
-            (own.0 - 1_999, own.0),
-            (own.0 - 3 * day, own.0 - 3 * day),
-            (own.0 + 3 * day, own.0 + 3 * day),
-        ] {
-            assert_eq!(own.unless_far_from(Timestamp(agreed)), Timestamp(time));
-        }
+    fn an_offset_has_a_readable_unit() {
+        assert_eq!(describe_offset(25 * DAY_MS - 3), "25 days ahead of");
+        assert_eq!(describe_offset(-3_200), "3 s behind");
     }
 
     #[test]
