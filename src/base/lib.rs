@@ -6,6 +6,8 @@
 //! config                  the configuration of a node
 //! telemetry               logging, request tracing, metrics and health checks
 //! worker, system          background tasks; TCP listeners and uptime
+//! threads                 a reserve for when no thread can be started
+//! scheduling_delay        how long the process waits for a CPU
 //! panics, sync            which panics end only a connection; locks
 //! memory                  the memory budget, cache sizes, and what each part holds
 //! jid, escape             JIDs (RFC 7622) and JID escaping (XEP-0106)
@@ -37,6 +39,7 @@ pub mod jid;
 pub mod memory;
 pub mod panics;
 pub mod position;
+pub mod scheduling_delay;
 pub mod scopes;
 pub mod secrets;
 pub mod shared;
@@ -45,6 +48,7 @@ pub mod stanza;
 pub mod sync;
 pub mod system;
 pub mod telemetry;
+pub mod threads;
 pub mod tls;
 pub mod userref;
 pub mod version;

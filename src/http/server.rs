@@ -248,6 +248,8 @@ impl Http {
             ..
         } = self;
 
+        super::thread::prepare_worker();
+
         let services = Rc::new(services);
         let route = move |request: ServiceRequest| serve(request, Rc::clone(&services));
         let app = App::new()

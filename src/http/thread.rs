@@ -1,10 +1,13 @@
-//! The thread that runs the actix system of a server.
+//! The threads of a server: the one that runs its actix system, and its workers.
 
+use std::cell::Cell;
 use std::io;
 use std::sync::mpsc;
 use std::thread::{self, JoinHandle};
 
 use actix_web::rt::System;
+use hearth_base::threads;
+use tokio::runtime::Handle;
 
 /// Calls `start` on a new thread with an actix system, and runs the future that it returns. Returns
 /// the other value of `start`.
@@ -31,4 +34,15 @@ pub(crate) fn spawn<T: Send + 'static, F: Future<Output = io::Result<()>>>(
         .spawn(move || System::new().block_on(run()))?;
     let value = starting.recv().map_err(io::Error::other)??;
     Ok((value, thread))
+}
+
+/// Prepares the runtime of the calling worker. A worker calls it for each of its listeners.
+pub(crate) fn prepare_worker() {
+    thread_local! {
+        static IS_PREPARED: Cell<bool> = const { Cell::new(false) };
+    }
+
+    if !IS_PREPARED.replace(true) {
+        threads::reserve_blocking_thread(&Handle::current());
+    }
 }

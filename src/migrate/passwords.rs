@@ -10,7 +10,9 @@ use blowfish::Blowfish;
 use cbc::Decryptor;
 use cbc::cipher::{BlockModeDecrypt, KeyIvInit};
 use data_encoding::{BASE64, HEXLOWER_PERMISSIVE};
+use hearth_base::config::cpu_count;
 use hearth_base::secrets::{Credential, DEFAULT_ITERATIONS, ScramHash, Secret, Verifier};
+use hearth_base::sync::Mutex;
 use hearth_service::import::line::{Account, Line};
 use hearth_xml::Element;
 use sha1::Sha1;
@@ -197,14 +199,14 @@ pub(crate) struct SourceAccount {
 impl SourceAccount {
     /// Derives all SCRAM credentials from the password. An existing credential is kept if it also
     /// works for clients that apply SASLprep.
-    fn upgrade_credentials(mut self, iterations: u32) -> Account {
+    fn upgrade_credentials(&mut self, iterations: u32) {
         let Some(password) = &self.password else {
-            return self.account;
+            return;
         };
         let password = password.expose();
         let old = self.account.credentials.first();
         if old.is_some_and(|old| !matches_password(old, password)) {
-            return self.account; // the password has changed since it was encrypted
+            return; // the password has changed since it was encrypted
         }
 
         // Deterministic salts, so that a second import derives the same credentials.
@@ -230,7 +232,6 @@ impl SourceAccount {
             .into_iter()
             .chain(derived(ScramHash::Sha256))
             .collect();
-        self.account
     }
 }
 
@@ -251,42 +252,31 @@ pub(crate) fn emit_accounts(
 }
 
 /// Upgrades the credentials of many accounts, using all CPUs.
-fn upgrade_credentials(source_accounts: Vec<SourceAccount>, iterations: u32) -> Vec<Account> {
+fn upgrade_credentials(mut source_accounts: Vec<SourceAccount>, iterations: u32) -> Vec<Account> {
     let iterations = iterations.max(DEFAULT_ITERATIONS);
-    if source_accounts
+    let with_password = source_accounts
         .iter()
-        .all(|source| source.password.is_none())
-    {
-        return source_accounts
-            .into_iter()
-            .map(|source| source.account)
-            .collect();
-    }
+        .filter(|source| source.password.is_some());
+    let threads = cpu_count().min(with_password.count());
 
-    let threads = thread::available_parallelism().map_or(1, usize::from);
-    let size = source_accounts.len().div_ceil(threads).max(1);
-    let mut source_accounts = source_accounts.into_iter();
-    let parts = std::iter::from_fn(|| {
-        let part: Vec<SourceAccount> = source_accounts.by_ref().take(size).collect();
-        (!part.is_empty()).then_some(part)
-    });
+    let queue = Mutex::new(source_accounts.iter_mut());
+    let next = || queue.lock().next();
+    let work = || {
+        while let Some(source) = next() {
+            source.upgrade_credentials(iterations);
+        }
+    };
 
     thread::scope(|scope| {
-        let work = |part: Vec<SourceAccount>| {
-            scope.spawn(move || {
-                let accounts = part
-                    .into_iter()
-                    .map(|source| source.upgrade_credentials(iterations));
-                accounts.collect::<Vec<_>>()
-            })
-        };
-        let running: Vec<_> = parts.map(work).collect();
-        let done = running.into_iter().flat_map(|thread| match thread.join() {
-            Ok(accounts) => accounts,
-            Err(panic) => std::panic::resume_unwind(panic),
-        });
-        done.collect()
-    })
+        // The others do the share of a thread that cannot be started.
+        for _ in 1..threads {
+            drop(thread::Builder::new().spawn_scoped(scope, work));
+        }
+        work();
+    });
+
+    let upgraded = source_accounts.into_iter();
+    upgraded.map(|source| source.account).collect()
 }
 
 #[cfg(test)]

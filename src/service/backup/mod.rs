@@ -110,7 +110,9 @@ impl BackupManager {
                 counts: counts(&state),
             };
 
-            let chunks = backup.stream(head, state).map_err(ServiceError::internal)?;
+            let chunks = backup
+                .stream(head, state)
+                .map_err(ServiceError::no_thread)?;
             Ok(Download {
                 name: file_name(time),
                 chunks: chunks.boxed(),

@@ -200,7 +200,7 @@ impl Exporter {
         });
         Ok(Download {
             name,
-            chunks: parts.map_err(ServiceError::internal)?.boxed(),
+            chunks: parts.map_err(ServiceError::no_thread)?.boxed(),
         })
     }
 }

@@ -189,6 +189,8 @@ impl ClientRuntime {
             .thread_name("xmpp")
             .enable_all()
             .build()?;
+        hearth_base::threads::reserve_blocking_thread(runtime.handle());
+
         Ok(Self {
             handle: runtime.handle().clone(),
             runtime: Some(runtime),

@@ -7,7 +7,7 @@ use std::process::Command;
 use clap::Args;
 use hearth_base::config::{Cluster, Config};
 use hearth_base::secrets::Secret;
-use hearth_base::telemetry;
+use hearth_base::{scheduling_delay, telemetry, threads};
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::cli::failure::{Status, refusal};
@@ -137,11 +137,13 @@ impl Serve {
         open_files::raise_limit(&mut config);
         #[cfg(target_os = "linux")]
         scheduling::use_batch_policy();
+        scheduling_delay::start()?;
 
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(runtime_threads())
             .enable_all()
             .build()?;
+        threads::reserve_blocking_thread(runtime.handle());
         runtime.block_on(run_node(config, options))
     }
 }
