@@ -13,11 +13,13 @@ const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(3);
 
 /// Keeps a thread for blocking work in this runtime's pool until the runtime ends.
 pub fn reserve_blocking_thread(runtime: &Handle) {
+    drop(runtime.spawn_blocking(|| ()));
+
     // Without an idle thread, each job also makes Tokio try again to start one, so the pool grows when the shortage ends.
     runtime.spawn(async {
         loop {
-            drop(tokio::task::spawn_blocking(|| ()));
             tokio::time::sleep(KEEP_ALIVE_INTERVAL).await;
+            drop(tokio::task::spawn_blocking(|| ()));
         }
     });
 }

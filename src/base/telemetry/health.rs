@@ -190,6 +190,10 @@ checks! {
     /// severity is that of `members`. A leader hands over if the other voters have a quorum.
     DiskStall = "disk_stall", Degraded, about Node by Status, impact Impaired,
         "Check the node's disk and what else writes to it, or replace the node.";
+    /// A node waits 20 ms or more for a CPU, and at least five times as long as another voter, by the median of the last ten
+    /// seconds. A leader slows the requests of all nodes; for any other node, the finding is a warning.
+    Cpu = "cpu", Degraded, about Node by Status, impact None,
+        "If it leads, transfer leadership. Then check its CPU limit, and what else runs on its machine. If the finding moves with leadership, all nodes need more CPU time.";
     /// A node is far behind in replicating the log, has acknowledged no new entry for 8 seconds, or
     /// was down and has not caught up yet.
     ReplicationLag = "replication_lag", Degraded, about Node by Status, impact Impaired,

@@ -4,6 +4,7 @@
 //! metric. It has the findings that nodes report themselves (see `telemetry::health`), and those that
 //! follow from the statuses of all members.
 
+mod cpu;
 mod duplicates;
 mod links;
 mod maintenance;
@@ -161,6 +162,7 @@ impl Verdict {
                 .problems
                 .extend(findings.map(|finding| Problem::of_node(member, finding)));
         }
+        verdict.problems.extend(cpu::starved_nodes(overview));
         verdict.check_links(&views);
         verdict.merge_duplicates();
         if overview.is_out_of_space() {

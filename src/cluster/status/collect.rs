@@ -9,6 +9,7 @@ use futures_util::future::{BoxFuture, join_all};
 use hearth_base::clock::{self, Timestamp};
 use hearth_base::formats;
 use hearth_base::memory::Breakdown;
+use hearth_base::scheduling_delay;
 use hearth_base::telemetry::health::{Check, Finding, Findings, Runner, Severity};
 use hearth_base::telemetry::metrics::process;
 use hearth_base::telemetry::metrics::xmpp::CERTIFICATE_EXPIRY;
@@ -125,6 +126,8 @@ impl Cluster {
                 .try_into()
                 .unwrap_or(u64::MAX),
             unreachable,
+            scheduling_delay_micros: scheduling_delay::median()
+                .map(|delay| delay.as_micros().try_into().unwrap_or(u64::MAX)),
             round_trips: self.peers.round_trips(),
             not_acknowledging,
             hosts: hosts.collect(),
@@ -470,6 +473,7 @@ fn report(own: StatusResponse, last: u64, pinned_index: Option<u64>) -> NodeRepo
         workers: own.workers.into_iter().map(decode_worker).collect(),
         in_contact: own.in_contact,
         flush_delay: Duration::from_millis(own.flush_delay_ms),
+        scheduling_delay: own.scheduling_delay_micros.map(Duration::from_micros),
         unreachable: own.unreachable,
         round_trips: own
             .round_trips

@@ -93,6 +93,8 @@ pub struct NodeReport {
     /// Whether it has contact with a majority. Older releases send neither this nor the following.
     pub in_contact: Option<bool>,
     pub flush_delay: Duration,
+    /// How long it waits for a CPU. `None` from releases before 0.7, and just after a start.
+    pub scheduling_delay: Option<Duration>,
     /// The members that do not answer its pings.
     pub unreachable: Vec<NodeId>,
     /// The round-trip time to each member that answers. Releases before 0.5 send none.

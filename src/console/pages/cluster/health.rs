@@ -162,6 +162,7 @@ pub(super) fn details(problem: &Problem) -> String {
         | Check::ArchiveIndex
         | Check::DiskSpace
         | Check::Memory
+        | Check::Cpu
         | Check::Clock
         | Check::Listeners
         | Check::Workers
