@@ -339,6 +339,37 @@ fn a_zone_that_flaps_is_one_incident_and_one_alarm() {
 }
 
 #[test]
+fn a_certificate_that_all_nodes_share_is_one_finding_one_incident_and_one_alarm() {
+    fn expire(members: &mut [MemberStatus]) {
+        let expired = Finding::new(Check::Certificate, Severity::Critical, "expired");
+        for own in members.iter_mut().flat_map(|member| &mut member.report) {
+            own.findings = vec![expired.clone()];
+        }
+    }
+    let text = "n1, n2, n3, n4, n5: expired";
+
+    // The nodes notice the expiry, and the renewal, a few seconds apart.
+    let mut node = Node::new();
+    let mut sent = node.run(1, |all| expire(&mut all[..2]));
+    sent.extend(node.run(9, |all| expire(all)));
+    sent.extend(node.run(1, |all| expire(&mut all[3..])));
+    sent.extend(node.run(19, HEALTHY));
+
+    let expected =
+        ["Critical", "Cleared"].map(|label| format!("certificate-1 {label}: [certificate] {text}"));
+    assert_eq!(sent, expected);
+    assert_eq!(messages(&node), [text]);
+
+    let mixed = overview(5, |all| {
+        expire(all);
+        warn(all, Check::Certificate);
+    });
+    let problems = Verdict::of(&mixed, true, node.time).problems;
+    let texts = Vec::from_iter(problems.iter().map(|problem| problem.text()));
+    assert_eq!(texts, ["n1, n2, n3, n4: expired", "n5: full"]);
+}
+
+#[test]
 fn slow_flapping_is_resolved_early_only_once() {
     let mut node = Node::new();
     let flaps = [(); 5]
