@@ -47,9 +47,7 @@ impl ServiceError {
 
     /// The operating system has refused a thread. Another node may have one, and this one later.
     pub(super) fn no_thread(error: std::io::Error) -> Self {
-        Self::Temporary(format!(
-            "This node cannot start a thread: {error}. Use another node, or raise this one's limit of threads (TasksMax of systemd, pids-limit of containers)"
-        ))
+        Self::Temporary(error.to_string())
     }
 
     pub(super) fn internal(error: impl std::fmt::Display) -> Self {

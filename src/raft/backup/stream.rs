@@ -63,7 +63,7 @@ where
         }
         drop(chunks); // last, because this ends the stream
     };
-    thread::Builder::new().name(name.into()).spawn(run)?;
+    hearth_base::threads::spawn(name, run)?;
 
     let end = async move {
         let is_complete = is_complete.load(Ordering::Acquire);

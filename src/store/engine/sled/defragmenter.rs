@@ -15,7 +15,7 @@ use std::io;
 use std::ops::Bound;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::thread::{self, JoinHandle};
+use std::thread::JoinHandle;
 
 use hearth_base::sync::{Mutex, MutexGuard};
 use sled::{Db, IVec};
@@ -253,9 +253,8 @@ impl Defragmenter {
 
         let shared = Arc::clone(&task);
         let cache_bytes = self.cache_bytes;
-        let thread = thread::Builder::new()
-            .name("defragmenter".into())
-            .spawn(move || shared.run(limit, cache_bytes))?;
+        let thread =
+            hearth_base::threads::spawn("defragmenter", move || shared.run(limit, cache_bytes))?;
         Ok(Running {
             task,
             thread,
