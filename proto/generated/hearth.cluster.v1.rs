@@ -34,6 +34,9 @@ pub struct ProbeResponse {
     /// The clusters that its cluster was recovered or restored from, the most recent first. Empty before 0.5.
     #[prost(bytes = "bytes", repeated, tag = "7")]
     pub predecessors: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// Whether the cluster counts this process as the running node. False before 0.7.
+    #[prost(bool, tag = "8")]
+    pub is_up: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct JoinRequest {
@@ -322,7 +325,73 @@ pub struct StatusResponse {
     /// Where its console is, if other machines can reach it. Releases before 0.6 send none.
     #[prost(string, optional, tag = "42")]
     pub console_url: ::core::option::Option<::prost::alloc::string::String>,
+    /// The median time for which it waits for a CPU. Absent before 0.7, and just after a start.
+    #[prost(uint64, optional, tag = "43")]
+    pub scheduling_delay_micros: ::core::option::Option<u64>,
+    /// Unique to each process. Releases before 0.7 send neither this nor the following.
+    #[prost(bytes = "bytes", tag = "50")]
+    pub process: ::prost::bytes::Bytes,
+    #[prost(message, repeated, tag = "51")]
+    pub contacts: ::prost::alloc::vec::Vec<Contact>,
 }
+/// What a node knows of another member. Times are in milliseconds since 1970.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Contact {
+    #[prost(uint64, tag = "1")]
+    pub node: u64,
+    /// When it last answered a ping or sent its status.
+    #[prost(sint64, optional, tag = "2")]
+    pub seen: ::core::option::Option<i64>,
+    /// When it last sent its status, and from which process.
+    #[prost(sint64, optional, tag = "3")]
+    pub answered: ::core::option::Option<i64>,
+    #[prost(bytes = "bytes", tag = "4")]
+    pub process: ::prost::bytes::Bytes,
+    /// Why the last request for its status failed, and since when all have.
+    #[prost(message, optional, tag = "5")]
+    pub failure: ::core::option::Option<Fault>,
+    #[prost(sint64, optional, tag = "6")]
+    pub failing_since: ::core::option::Option<i64>,
+    /// Its fatal error, unless a later process has answered.
+    #[prost(message, optional, tag = "7")]
+    pub exit: ::core::option::Option<Exit>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Fault {
+    /// A newer release may send reasons that the receiver does not know.
+    #[prost(string, tag = "1")]
+    pub reason: ::prost::alloc::string::String,
+    /// The error.
+    #[prost(string, tag = "2")]
+    pub detail: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Exit {
+    #[prost(message, optional, tag = "1")]
+    pub fault: ::core::option::Option<Fault>,
+    /// When it was reported.
+    #[prost(sint64, tag = "2")]
+    pub time: i64,
+    #[prost(bytes = "bytes", tag = "3")]
+    pub process: ::prost::bytes::Bytes,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ExitRequest {
+    /// The identity in the caller's data directory. Its certificate may not have that yet.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub cluster: ::prost::bytes::Bytes,
+    #[prost(uint64, tag = "2")]
+    pub node: u64,
+    #[prost(bytes = "bytes", tag = "3")]
+    pub process: ::prost::bytes::Bytes,
+    #[prost(message, optional, tag = "4")]
+    pub fault: ::core::option::Option<Fault>,
+    /// Whether the caller was refused as a second process of that node.
+    #[prost(bool, tag = "5")]
+    pub is_copy: bool,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ExitResponse {}
 /// The health checks for which a node has no result yet.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct UncheckedList {
@@ -1071,6 +1140,22 @@ pub mod cluster_client {
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "FindDamage"));
             self.inner.unary(req, path, codec).await
         }
+        /// Says why the caller's process exits. Releases before 0.7 do not implement it.
+        pub async fn report_exit(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ExitRequest>,
+        ) -> std::result::Result<tonic::Response<super::ExitResponse>, tonic::Status> {
+            self.inner.ready().await.map_err(|e| {
+                tonic::Status::unknown(format!("Service was not ready: {}", e.into()))
+            })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path =
+                http::uri::PathAndQuery::from_static("/hearth.cluster.v1.Cluster/ReportExit");
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "ReportExit"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -1188,6 +1273,11 @@ pub mod cluster_server {
             &self,
             request: tonic::Request<super::FindDamageRequest>,
         ) -> std::result::Result<tonic::Response<super::FindDamageResponse>, tonic::Status>;
+        /// Says why the caller's process exits. Releases before 0.7 do not implement it.
+        async fn report_exit(
+            &self,
+            request: tonic::Request<super::ExitRequest>,
+        ) -> std::result::Result<tonic::Response<super::ExitResponse>, tonic::Status>;
     }
     #[derive(Debug)]
     pub struct ClusterServer<T> {
@@ -1960,6 +2050,44 @@ pub mod cluster_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = FindDamageSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/hearth.cluster.v1.Cluster/ReportExit" => {
+                    #[allow(non_camel_case_types)]
+                    struct ReportExitSvc<T: Cluster>(pub Arc<T>);
+                    impl<T: Cluster> tonic::server::UnaryService<super::ExitRequest> for ReportExitSvc<T> {
+                        type Response = super::ExitResponse;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ExitRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut =
+                                async move { <T as Cluster>::report_exit(&inner, request).await };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ReportExitSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -10,13 +10,14 @@ use hearth_base::system::uptime;
 use hearth_base::telemetry::trace::{self, Phase};
 use hearth_raft::{ElectionHints, MemberAddress, Node, NodeId, Payload, PeerAddresses};
 use hearth_transport::cluster::{HeartbeatRequest, HeartbeatResponse, JoinRequest, JoinResponse};
+use hearth_transport::io_cause;
 use openraft::async_runtime::WatchReceiver;
 use openraft::impls::BasicNode;
 use openraft::raft::TransferLeaderRequest;
 use openraft::{ChangeMembers, ReadPolicy};
 use tokio::runtime::Handle;
 use tokio::time::timeout;
-use tonic::{Code, Status};
+use tonic::Code;
 use uuid::Uuid;
 
 use super::lease::MajorityLease;
@@ -28,6 +29,7 @@ use super::read_index::followed_term;
 use super::rpc::batching::CoalescedQuery;
 use super::rpc::client::PeerClient;
 use super::scheduling::Scheduler;
+use super::status::absence::Contacts;
 use super::status::names::Hosts;
 
 /// The maximum wait in [`RaftClient::backoff`].
@@ -47,6 +49,7 @@ pub struct OpenraftGroup {
     /// See [`Self::catch_up_to`].
     commit_requests: CoalescedQuery<Result<u64, RaftCallError>>,
     hosts: Hosts,
+    contacts: Contacts,
     /// When this node started, on the [`uptime`] clock.
     started_at: Duration,
 }
@@ -67,6 +70,7 @@ impl OpenraftGroup {
             commit_requests: CoalescedQuery::default(),
             read_index_rounds: CoalescedQuery::default(),
             hosts: Hosts::default(),
+            contacts: Contacts::default(),
             started_at: uptime(),
         }
     }
@@ -81,12 +85,17 @@ impl OpenraftGroup {
             commit_requests: CoalescedQuery::default(),
             read_index_rounds: CoalescedQuery::default(),
             hosts: Hosts::default(),
+            contacts: Contacts::default(),
             started_at: uptime(),
         }
     }
 
     pub(crate) const fn hosts(&self) -> &Hosts {
         &self.hosts
+    }
+
+    pub(crate) const fn contacts(&self) -> &Contacts {
+        &self.contacts
     }
 
     /// The local Raft node.
@@ -252,6 +261,10 @@ impl RaftMember for OpenraftGroup {
         name.unwrap_or_else(|| unnamed(id))
     }
 
+    fn has_diverged(&self, id: NodeId) -> bool {
+        self.contacts.has_diverged(id)
+    }
+
     fn cluster(&self) -> Uuid {
         self.node.identity().cluster_id
     }
@@ -388,7 +401,7 @@ impl RaftMember for OpenraftGroup {
             return Err(io::ErrorKind::NotFound);
         };
         let response = peer_client.ping(node, &address).await.map(drop);
-        response.map_err(|status| io_error(&status))
+        response.map_err(|status| io_cause(&status).map_or(io::ErrorKind::Other, io::Error::kind))
     }
 
     async fn join(&self, member: NodeId, request: JoinRequest) -> Result<JoinResponse, String> {
@@ -406,18 +419,6 @@ impl RaftMember for OpenraftGroup {
             .join_via(at, request)
             .await
             .map_err(stringify_error)
-    }
-}
-
-/// The kind of the I/O error that caused this status.
-fn io_error(status: &Status) -> io::ErrorKind {
-    let mut error: &dyn std::error::Error = status;
-    loop {
-        match (error.downcast_ref::<io::Error>(), error.source()) {
-            (Some(error), _) => return error.kind(),
-            (None, Some(source)) => error = source,
-            (None, None) => return io::ErrorKind::Other,
-        }
     }
 }
 

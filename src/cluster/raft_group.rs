@@ -160,6 +160,11 @@ pub trait RaftMember: RaftClient {
         unnamed(id)
     }
 
+    /// Whether this member has stopped with committed entries that the others lack.
+    fn has_diverged(&self, _: NodeId) -> bool {
+        false
+    }
+
     /// The monotonic time of this process.
     fn now(&self) -> Duration;
 

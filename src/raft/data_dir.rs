@@ -10,6 +10,7 @@
 //! files/      uploaded files; missing ones are fetched from other nodes
 //! applying    which entries are being applied, to report a crash loop
 //! diverged    why the node must not start, if it has diverged from its cluster
+//! copy        marks a copy of a running member's directory, which must not start
 //! transfer    how far the tables of an incoming snapshot have arrived
 //! unrepaired  the damaged records that a start checks again
 //! accepted-losses  what `hearth recover` has accepted, until it is in the log

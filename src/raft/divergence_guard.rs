@@ -60,15 +60,23 @@ fn save(dir: &Path, finding: &str) -> io::Result<()> {
     File::open(dir)?.sync_all()
 }
 
+/// The finding that marks a data directory as diverged, if there is one. Blocks.
+///
+/// # Errors
+/// The disk failed.
+pub fn saved_divergence(dir: &Path) -> io::Result<Option<String>> {
+    match fs::read(dir.join(FILE)) {
+        Ok(finding) => Ok(Some(String::from_utf8_lossy(&finding).trim().to_owned())),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
 /// Refuses a data directory that an earlier run has found to be diverged.
 pub(super) fn check_not_diverged(dir: &Path) -> Result<(), OpenError> {
-    match fs::read(dir.join(FILE)) {
-        Ok(finding) => {
-            let finding = String::from_utf8_lossy(&finding);
-            Err(OpenError::Raft(explain(dir, finding.trim())))
-        }
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        Err(error) => Err(OpenError::disk(dir, error)),
+    match saved_divergence(dir).map_err(|error| OpenError::disk(dir, error))? {
+        Some(finding) => Err(OpenError::Raft(explain(dir, &finding))),
+        None => Ok(()),
     }
 }
 

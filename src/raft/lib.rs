@@ -72,6 +72,7 @@ mod upkeep;
 
 pub use address::MemberAddress;
 pub use data_dir::OpenError;
+pub use divergence_guard::saved_divergence;
 pub use election_hints::ElectionHints;
 pub use entry_info::EntryInfo;
 pub use hearth_store::engine::{Engine, init_recovery_trials, report_sled_panic};

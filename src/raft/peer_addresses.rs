@@ -41,6 +41,13 @@ impl PeerAddresses {
             .cloned()
     }
 
+    /// The addresses of all members.
+    pub fn all(&self) -> Vec<String> {
+        let known = self.known();
+        let current = |(node, listed)| known.reported.get(node).unwrap_or(listed).clone();
+        known.membership.iter().map(current).collect()
+    }
+
     /// Updates an address from the membership with what the member has reported since.
     pub fn current(&self, node: NodeId, listed: MemberAddress) -> MemberAddress {
         MemberAddress {

@@ -12,7 +12,7 @@ use hearth_base::sync::Mutex;
 use hyper_util::rt::TokioIo;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::mpsc;
 use tokio::task::AbortHandle;
@@ -23,6 +23,7 @@ use tonic::transport::server::Connected;
 use tonic::transport::{Channel, Endpoint};
 
 use super::credentials::{Credentials, node_of};
+use super::dial_failure::{Unresolved, rustls_error};
 use super::names::{NodeName, PeerName};
 use super::resolver::Resolver;
 
@@ -77,10 +78,26 @@ impl Dialer {
         address: &str,
         expected: PeerName,
     ) -> io::Result<client::TlsStream<TcpStream>> {
-        let addresses = self.resolver.resolve(address).await?;
+        let addresses = self.resolver.resolve(address).await;
+        let addresses =
+            addresses.map_err(|error| io::Error::new(error.kind(), Unresolved(error)))?;
+
         timeout(DIAL_TIMEOUT, self.connect(&addresses, expected))
             .await
             .unwrap_or_else(|_| Err(timed_out()))
+    }
+
+    /// Connects, and waits without a timeout for the server's first byte. In TLS 1.3, only that shows that the server has
+    /// accepted this node's certificate.
+    ///
+    /// # Errors
+    /// See [`DialFailure`](crate::DialFailure).
+    pub async fn check(&self, address: &str, expected: PeerName) -> io::Result<()> {
+        self.dial(address, expected)
+            .await?
+            .read_u8()
+            .await
+            .map(drop)
     }
 
     async fn connect(
@@ -156,6 +173,7 @@ fn timed_out() -> io::Error {
 pub struct Peer {
     /// The name in its certificate. `None` until it has joined a cluster.
     pub node: Option<NodeName>,
+    pub ip: IpAddr,
 }
 
 /// An incoming connection whose certificate is verified.
@@ -217,10 +235,6 @@ impl HandshakeFailureLog {
     }
 }
 
-fn rustls_error(error: &io::Error) -> Option<&rustls::Error> {
-    error.get_ref()?.downcast_ref()
-}
-
 /// The handshakes in progress, oldest first. If there are too many, the oldest is aborted. A real
 /// node needs only milliseconds, so idle connections cannot lock nodes out.
 #[derive(Default)]
@@ -278,6 +292,7 @@ async fn accept(
 
 async fn tls_handshake(acceptor: TlsAcceptor, stream: TcpStream) -> io::Result<Incoming> {
     stream.set_nodelay(true)?;
+    let ip = stream.peer_addr()?.ip().to_canonical();
     let stream = acceptor.accept(stream).await?;
 
     let (_, connection) = stream.get_ref();
@@ -286,7 +301,7 @@ async fn tls_handshake(acceptor: TlsAcceptor, stream: TcpStream) -> io::Result<I
         .and_then(|chain| node_of(chain.first()?));
     Ok(Incoming {
         stream,
-        peer: Peer { node },
+        peer: Peer { node, ip },
     })
 }
 
@@ -330,11 +345,12 @@ impl AsyncWrite for Incoming {
 #[allow(clippy::unwrap_used)]
 mod tests {
     use hearth_base::secrets::Secret;
-    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::io::AsyncWriteExt;
     use tokio_stream::StreamExt;
     use uuid::Uuid;
 
     use super::*;
+    use crate::DialFailure;
 
     #[test]
     fn a_rejected_certificate_is_a_warning_but_a_disconnect_is_not() {
@@ -435,11 +451,55 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn a_failed_connection_is_classified_by_its_error() {
+        let (theirs, ours) = ("the secret of one cluster", "the secret of another one");
+        let server = credentials(theirs);
+        let (address, _incoming) = listen(&server).await;
+
+        // This node trusts the server, which does not trust it.
+        let rotating =
+            Credentials::derive_accepting(&Secret::new(ours), Some(&Secret::new(theirs))).unwrap();
+        // A port that is bound but not listening refuses connections.
+        let closed = TcpSocket::new_v4().unwrap();
+        closed.bind("127.0.0.1:0".parse().unwrap()).unwrap();
+        let closed = closed.local_addr().unwrap().to_string();
+
+        for (own, address, name, expected) in [
+            (
+                &rotating,
+                &*address,
+                PeerName::Member,
+                DialFailure::OtherSecret,
+            ),
+            (
+                &server,
+                &*address,
+                PeerName::Node(node(6)),
+                DialFailure::OtherNode,
+            ),
+            (&server, &*closed, PeerName::Member, DialFailure::Refused),
+            (
+                &server,
+                "no port",
+                PeerName::Member,
+                DialFailure::Unresolved,
+            ),
+        ] {
+            let error = Dialer::new(own, None)
+                .unwrap()
+                .check(address, name)
+                .await
+                .unwrap_err();
+            assert_eq!(DialFailure::of(&error), expected, "{error}");
+        }
+    }
+
+    #[tokio::test]
     async fn a_node_with_another_secret_cannot_connect() {
         let (address, mut incoming) = listen(&credentials("the secret of one cluster")).await;
         let dialer = Dialer::new(&credentials("the secret of another one"), None).unwrap();
         let error = dialer.dial(&address, PeerName::Member).await.unwrap_err();
-        assert!(error.to_string().contains("certificate"), "{error}");
+        assert_eq!(DialFailure::of(&error), DialFailure::OtherSecret, "{error}");
         let accepted = timeout(Duration::from_millis(100), incoming.next()).await;
         assert!(accepted.is_err());
     }

@@ -8,6 +8,7 @@
 //! credentials, names            node certificates, derived from the cluster's secret, and their
 //!                               names
 //! any_date                      verifies them whatever the local clock shows
+//! dial_failure                  why a connection has failed
 //! progress                      ends the streams of a peer that is alive, but stuck
 //! router                        routes a request to its gRPC service
 //! key_cache                     for tests: shares the key that is derived from that secret
@@ -17,6 +18,7 @@
 mod any_date;
 mod connections;
 mod credentials;
+mod dial_failure;
 #[cfg(feature = "testing")]
 mod key_cache;
 mod names;
@@ -26,6 +28,7 @@ mod router;
 
 pub use connections::{Dialer, Incoming, Peer};
 pub use credentials::Credentials;
+pub use dial_failure::{DialFailure, io_cause};
 pub use names::{NodeName, PeerName};
 pub use router::Router;
 

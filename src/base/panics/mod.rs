@@ -20,6 +20,7 @@ mod tests;
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind, resume_unwind};
 use std::pin::Pin;
+use std::sync::OnceLock;
 use std::task::{Context, Poll};
 
 pub use failpoint::failpoint;
@@ -33,6 +34,10 @@ thread_local! {
     /// The description of the panic that is unwinding.
     static UNWINDING: Cell<Option<String>> = const { Cell::new(None) };
 }
+
+type FatalHandler = Box<dyn Fn(&str) + Send + Sync>;
+
+static FATAL_HANDLER: OnceLock<FatalHandler> = OnceLock::new();
 
 /// The work has panicked, and its connection must end. The panic has been recorded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -111,11 +116,25 @@ pub(crate) fn escalate() {
     }
 }
 
+/// Sets what runs before a panic ends the process. Only the first handler counts. It must return soon, and must not wait
+/// for shared state.
+pub fn on_fatal(handler: impl Fn(&str) + Send + Sync + 'static) {
+    let _ = FATAL_HANDLER.set(Box::new(handler));
+}
+
+/// Runs the handler of [`on_fatal`].
+pub fn report_fatal(error: &str) {
+    if let Some(handler) = FATAL_HANDLER.get() {
+        handler(error);
+    }
+}
+
 /// Prints the cause and aborts the process, so that nothing runs after a broken invariant.
 pub fn abort(cause: &str) -> ! {
     journal::print_failure(&format!(
         "aborting after an internal error ({cause}); the data directory is unchanged since the last write"
     ));
+    report_fatal(&format!("internal error ({cause})"));
     std::process::abort()
 }
 

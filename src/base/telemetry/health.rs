@@ -144,7 +144,7 @@ checks! {
     /// within 15 seconds even in an idle cluster.
     Progress = "progress", Critical, about Node by Status, impact Outage,
         "Repair the disk or the network of the named nodes. Restart a node that is stuck.";
-    /// The state checksums of the nodes differ.
+    /// The state checksums of the nodes differ, or a node has stopped because it has committed entries that the leader lacks.
     Divergence = "divergence", Critical, about Cluster by Leader, impact None,
         "Keep all data directories, run `hearth cluster report`, and replace the node whose checksum differs.";
     /// A node of another cluster runs at the address of a seed or a member, or has this node among its
@@ -154,7 +154,11 @@ checks! {
     /// A voter or a whole zone is unreachable. The finding is critical if one more failure would lose the quorum,
     /// and a warning for a learner. A node in planned maintenance is reported by `drained` instead.
     Members = "members", Degraded, about Node by Status, impact Outage,
-        "Start the node or repair its network. If it is lost for good, run `hearth cluster remove NODE` and add a new one.";
+        "Run `hearth cluster status`, which says why the node is absent and what to do about it.";
+    /// Within the last 10 minutes, a process was refused because it runs on a copy of a member's data directory, as on a
+    /// cloned machine.
+    DuplicateNode = "duplicate_node", Warning, about Cluster by AnyNode, impact None,
+        "Stop Hearth on the copy, and disable its service. To add that machine as a new node, give it an empty data directory and a `cluster.advertise` of its own.";
     /// The cluster has two voters, or has shrunk to one although `cluster.bootstrap_expect` asks for
     /// more, so it cannot survive a failure. A new installation has 10 minutes to get its third voter. Or its voters,
     /// even if all are up, tolerate less than they once did.

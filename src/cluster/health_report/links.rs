@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use hearth_base::telemetry::health::{Check, Severity};
 use hearth_raft::NodeId;
 
+use super::absences::link_advice;
 use super::{Cause, MemberView, Problem, Verdict, sorted_names};
 
 /// Two running members, of which the first gets no answers from the second.
@@ -25,6 +26,16 @@ impl<'m> BrokenLink<'m> {
 
     fn touches(self, node: NodeId) -> bool {
         self.from.id == node || self.to.id == node
+    }
+
+    /// `None` if the caller does not say why the link fails.
+    fn advice(self) -> Option<String> {
+        let (_, failure) = self
+            .from
+            .failed_calls
+            .iter()
+            .find(|(to, _)| *to == self.to.id)?;
+        Some(link_advice(&self.to.name, failure))
     }
 
     fn describe(self) -> String {
@@ -130,11 +141,14 @@ impl Verdict {
             } else {
                 link.from
             };
-            let problem = Problem::of_cluster(
-                Check::Connectivity,
-                self.link_severity(&[link]),
-                link.describe(),
-            );
+            let problem = Problem {
+                advice: link.advice(),
+                ..Problem::of_cluster(
+                    Check::Connectivity,
+                    self.link_severity(&[link]),
+                    link.describe(),
+                )
+            };
 
             let cause = shared
                 .clone()

@@ -7,6 +7,7 @@ use hearth_raft::NodeId;
 
 use crate::quorum::{Voter, Voters};
 use crate::restart::MAX_LAG;
+use crate::status::absence::Absence;
 use crate::status::{MemberStatus, Overview};
 
 /// A member's input to the quorum, membership, lag and divergence checks.
@@ -20,8 +21,10 @@ pub struct MemberView {
     pub unreachable: Vec<NodeId>,
     pub reachable: bool,
     pub in_maintenance: bool,
-    /// See [`MemberStatus::waiting`].
-    pub waiting: Option<String>,
+    /// See [`MemberStatus::absence`].
+    pub absence: Option<Absence>,
+    /// Why its calls to these members fail.
+    pub failed_calls: Vec<(NodeId, Absence)>,
     /// How many log entries it has not applied yet.
     pub lag: u64,
     /// The checksum of its whole state, if one was requested.
@@ -76,7 +79,12 @@ impl MemberView {
 
     /// Whether it is absent, and planned maintenance does not explain that.
     pub(super) fn has_failed(&self) -> bool {
-        !self.reachable && (!self.in_maintenance || self.waiting.is_some())
+        !self.reachable && (!self.in_maintenance || self.absent_state().is_some())
+    }
+
+    /// See [`Absence::state`].
+    pub(super) fn absent_state(&self) -> Option<&str> {
+        self.absence.as_ref()?.state()
     }
 }
 
@@ -140,7 +148,10 @@ pub(super) fn view(member: &MemberStatus, overview: &Overview) -> MemberView {
             .unwrap_or_default(),
         reachable: report.is_some(),
         in_maintenance: member.maintenance.is_some(),
-        waiting: member.waiting.clone(),
+        absence: member.absence.clone(),
+        failed_calls: report
+            .map(|own| own.failed_calls.clone())
+            .unwrap_or_default(),
         lag: report.map_or(0, |report| report.lag),
         checksum: checksum.map(|(_, checksum)| checksum.to_vec()),
     }

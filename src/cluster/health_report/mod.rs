@@ -4,6 +4,7 @@
 //! metric. It has the findings that nodes report themselves (see `telemetry::health`), and those that
 //! follow from the statuses of all members.
 
+mod absences;
 mod cpu;
 mod duplicates;
 mod links;
@@ -21,6 +22,7 @@ use hearth_base::version;
 use hearth_raft::NodeId;
 use serde::{Deserialize, Serialize};
 
+use self::absences::describe_absent;
 use self::member::view;
 pub use self::member::{MemberView, Obstacle};
 pub use self::node_checks::disk_space;
@@ -28,8 +30,8 @@ use self::node_checks::{catching_up, node_findings};
 use super::checksums::{Comparison, compare};
 use super::incidents::{IncidentKey, Observation};
 use super::quorum::{Voter, Voters};
-use super::raft_group::unnamed;
 use super::restart::MAX_LAG;
+pub use super::status::names::{NodeLocation, display_names};
 use super::status::zones::ZoneReport;
 use super::status::{MemberStatus, Overview};
 
@@ -62,6 +64,8 @@ pub struct Problem {
     pub named: Vec<(NodeId, String)>,
     /// The fault behind it. Problems with the same one are one incident.
     pub cause: Option<Cause>,
+    /// What to do in this case, instead of the general remedy of its check.
+    advice: Option<String>,
 }
 
 impl Problem {
@@ -71,6 +75,7 @@ impl Problem {
             node: None,
             named: Vec::new(),
             cause: None,
+            advice: None,
         }
     }
 
@@ -80,6 +85,7 @@ impl Problem {
             node: Some((member.id, member.name.clone())),
             named: Vec::new(),
             cause: None,
+            advice: None,
         }
     }
 
@@ -100,6 +106,11 @@ impl Problem {
     pub fn subjects(&self) -> Vec<&(NodeId, String)> {
         let reporter = self.node.iter().filter(|_| !self.finding.is_cluster_wide());
         reporter.chain(&self.named).collect()
+    }
+
+    /// What to do about it; `None` if only a newer release knows its check.
+    pub fn remedy(&self) -> Option<&str> {
+        self.advice.as_deref().or(self.finding.remedy())
     }
 
     /// The message, prefixed with the node's name.
@@ -163,6 +174,7 @@ impl Verdict {
                 .extend(findings.map(|finding| Problem::of_node(member, finding)));
         }
         verdict.problems.extend(cpu::starved_nodes(overview));
+        verdict.advise_on_absences(&views, overview);
         verdict.check_links(&views);
         verdict.merge_duplicates();
         if overview.is_out_of_space() {
@@ -206,6 +218,7 @@ impl Verdict {
         // A node without a quorum cannot tell whether the others are down or it is partitioned.
         if !is_quorum(members, |member| member.reachable) {
             verdict.problems.push(lost_quorum(members));
+            verdict.check_diverged_logs(members);
             return verdict;
         }
 
@@ -223,6 +236,7 @@ impl Verdict {
             verdict.add(Check::Divergence, Severity::Critical, message, &[]);
         }
 
+        verdict.check_diverged_logs(members);
         verdict.check_members(members);
         for member in members {
             if let Some(obstacle) = obstacle_of(member) {
@@ -297,7 +311,7 @@ impl Verdict {
             let inside = matching(members, is_inside);
             if !inside
                 .iter()
-                .all(|member| member.has_failed() && member.waiting.is_none())
+                .all(|member| member.has_failed() && member.absent_state().is_none())
             {
                 continue;
             }
@@ -384,6 +398,19 @@ impl Verdict {
             let mut nodes = problem.node.iter().chain(&problem.named);
             problem.is_impairment() && nodes.any(|(id, _)| *id == node)
         })
+    }
+
+    /// The remedy of the problem behind an incident, or else the general one of its check.
+    pub fn remedy_for(&self, key: &IncidentKey) -> Option<String> {
+        let is_behind = |problem: &&Problem| {
+            let is_subject = |node| problem.subjects().iter().any(|(id, _)| *id == node);
+            problem.finding.check == key.check && key.node.is_none_or(is_subject)
+        };
+        let remedy = match self.problems.iter().find(is_behind) {
+            Some(problem) => problem.remedy(),
+            None => Check::named(&key.check).map(Check::remedy),
+        };
+        remedy.map(str::to_owned)
     }
 
     /// The worst problem for each check and node.
@@ -484,13 +511,13 @@ fn is_quorum(members: &[MemberView], matches: impl Fn(&MemberView) -> bool) -> b
 fn lost_quorum(members: &[MemberView]) -> Problem {
     let voters = matching(members, |member| member.voter).len();
     let up = matching(members, |member| member.voter && member.reachable).len();
-    let (waiting, silent): (Vec<_>, Vec<_>) = matching(members, |member| !member.reachable)
+    let (explained, silent): (Vec<_>, Vec<_>) = matching(members, |member| !member.reachable)
         .into_iter()
-        .partition(|member| member.waiting.is_some());
+        .partition(|member| member.absent_state().is_some());
 
     let mut details = format!("{up} of {voters} voters");
-    if !waiting.is_empty() {
-        details = format!("{details}; {}", describe_absent(&waiting, ""));
+    if !explained.is_empty() {
+        details = format!("{details}; {}", describe_absent(&explained, ""));
     }
     let silent = (!silent.is_empty())
         .then(|| format!("; {}", describe_nodes(&silent, "unreachable from here")));
@@ -531,44 +558,9 @@ fn describe_lagging(members: &[&MemberView]) -> String {
     describe_nodes(members, &format!("more than {MAX_LAG} entries behind"))
 }
 
-/// Says why members have no status.
-fn describe_absent(members: &[&MemberView], suffix: &str) -> String {
-    let mut by_reason = BTreeMap::<_, Vec<_>>::new();
-    for member in members {
-        let reason = member.waiting.as_deref().unwrap_or("unreachable");
-        by_reason.entry(reason).or_default().push(*member);
-    }
-    let parts = by_reason
-        .iter()
-        .map(|(reason, members)| describe_nodes(members, &format!("{reason}{suffix}")));
-    Vec::from_iter(parts).join("; ")
-}
-
 fn describe_nodes(members: &[&MemberView], what: &str) -> String {
     let verb = if members.len() == 1 { "is" } else { "are" };
     format!("{} {verb} {what}", sorted_names(members))
-}
-
-/// The host, the address and the id of a node.
-pub type NodeLocation<'n> = (Option<&'n str>, Option<&'n str>, u64);
-
-/// Display names for nodes: the host name, with the port if several nodes share a host. Nodes that
-/// share both are named by their addresses.
-pub fn display_names(nodes: &[NodeLocation]) -> Vec<String> {
-    fn port(address: Option<&str>) -> Option<&str> {
-        address?.rsplit(':').next()
-    }
-    let name = |&(host, address, id): &NodeLocation| {
-        let on_host = || nodes.iter().filter(|other| other.0 == host);
-        let on_port = on_host().filter(|other| port(other.1) == port(address));
-        match (host, port(address)) {
-            (Some(host), _) if on_host().count() == 1 => host.to_owned(),
-            (Some(host), None) => host.to_owned(),
-            (Some(host), Some(port)) if on_port.count() == 1 => format!("{host}:{port}"),
-            _ => address.map_or_else(|| unnamed(id), str::to_owned),
-        }
-    };
-    nodes.iter().map(name).collect()
 }
 
 #[cfg(test)]

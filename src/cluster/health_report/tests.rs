@@ -22,7 +22,7 @@ fn nodes_on_one_host_have_distinct_names() {
 
 pub(crate) fn overview(count: u64, change: Change) -> Overview {
     let member = |id: u64| MemberStatus {
-        waiting: None,
+        absence: None,
         maintenance: None,
         console_url: None,
         id,

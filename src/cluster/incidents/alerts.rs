@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::records::{Announcement, Phase, Record, Records, after};
 use super::{IncidentKey, Round, Tracker, describe};
+use crate::health_report::Verdict;
 use crate::{MemberStatus, Overview};
 
 /// The way in which notifications are delivered. Each has its own sending node, because a node may be able to use only one.
@@ -41,6 +42,8 @@ pub struct Alert {
     /// At the end, the last announced one.
     pub severity: Severity,
     pub message: String,
+    /// What to do about it; `None` until [`Alert::with_remedy`], and for a check that only a newer release knows.
+    pub remedy: Option<String>,
     pub start: Timestamp,
     pub end: Option<Timestamp>,
 }
@@ -56,12 +59,20 @@ impl Alert {
         describe(severity, &self.key.check, &self.message)
     }
 
+    /// The records do not store the remedy, because it changes with what is known about the cause.
+    #[must_use]
+    pub fn with_remedy(mut self, verdict: &Verdict) -> Self {
+        self.remedy = verdict.remedy_for(&self.key);
+        self
+    }
+
     fn of(record: &Record, (severity, message): (Severity, String)) -> Self {
         Self {
             key: record.key.clone(),
             node: record.node_name.clone(),
             severity,
             message,
+            remedy: None,
             start: record.start,
             end: None,
         }
@@ -101,7 +112,9 @@ impl Records {
                 due.entry(alert.key.clone()).or_insert(alert);
             }
         }
-        due.into_values().collect()
+        due.into_values()
+            .map(|alert| alert.with_remedy(round.verdict))
+            .collect()
     }
 
     /// The alarms that have been delivered, and whose ends have not.
@@ -120,6 +133,7 @@ impl Records {
                 node: name.or_else(|| Some(member?.name.clone())),
                 severity,
                 message,
+                remedy: None,
                 start: record.map_or(last.time, |one| one.start),
                 end: None,
             })

@@ -8,12 +8,13 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use hearth_base::ids::process;
-use hearth_transport::Dialer;
 use hearth_transport::cluster::{JoinRequest, ProbeRequest, ProbeResponse, join_response};
+use hearth_transport::{DialFailure, Dialer, io_cause};
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
 use super::admin::AdminError;
+use super::copies::Twin;
 use super::lineage::Lineage;
 use crate::openraft_group::OpenraftGroup;
 use crate::raft_group::{RaftClient, RaftMember};
@@ -37,7 +38,7 @@ pub(crate) enum SeedStatus {
     NoCluster(String, u8),
     Member(Lineage),
     /// The seed is another process running as this node, in the same cluster.
-    SameNode,
+    SameNode(Twin),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,11 +79,8 @@ pub enum BootstrapOutcome {
 impl JoiningNode {
     /// Chooses the next step from the other seeds' probe results.
     pub(crate) fn next_step(&self, statuses: &[(usize, SeedStatus)]) -> BootstrapStep {
-        if let Some((seed, _)) = statuses
-            .iter()
-            .find(|(_, status)| *status == SeedStatus::SameNode)
-        {
-            return BootstrapStep::Refuse(Self::duplicate(&self.seeds[*seed]));
+        if let Some(twin) = find_twin(statuses) {
+            return BootstrapStep::Refuse(twin.refusal());
         }
         if let Err(reason) = self.check_one_cluster(statuses) {
             return BootstrapStep::Refuse(reason);
@@ -205,28 +203,25 @@ impl JoiningNode {
         }
     }
 
-    fn duplicate(address: &str) -> String {
-        format!(
-            "another process runs as the same node at {address}; a copy of a data directory cannot be used"
-        )
-    }
-
-    /// Checks that this node is not still running at its previous address, which need not be a seed.
+    /// Checks that no other process runs as this node at the address in its own log, which need not be a seed. That is
+    /// also this node's address if a machine was cloned with its configuration.
     /// A copy that won an election would displace the original, so none is started in the meantime.
-    pub async fn verify_previous_address(
+    pub async fn verify_recorded_address(
         &self,
         dialer: &Dialer,
         group: &OpenraftGroup,
-    ) -> Result<(), String> {
-        let recorded = group.address_of(group.me()).map(|own| own.host_port);
-        let Some(previous) = recorded.filter(|address| *address != self.advertise) else {
+    ) -> Result<(), Twin> {
+        let Some(recorded) = group.address_of(group.me()) else {
             return Ok(());
         };
 
         let raft = group.node().raft();
         raft.runtime_config().elect(false);
-        if self.probe(dialer, &previous, Some(group.cluster())).await == SeedStatus::SameNode {
-            return Err(Self::duplicate(&previous));
+        if let SeedStatus::SameNode(twin) = self
+            .probe(dialer, &recorded.host_port, Some(group.cluster()))
+            .await
+        {
+            return Err(twin);
         }
         raft.runtime_config().elect(true);
         Ok(())
@@ -234,12 +229,9 @@ impl JoiningNode {
 
     /// Checks that no seed is another process running as this node. A seed of another cluster does
     /// not keep a node with data from starting; the running node reports it.
-    pub async fn verify_seeds(&self, dialer: &Dialer, own: Uuid) -> Result<(), String> {
+    pub async fn verify_seeds(&self, dialer: &Dialer, own: Uuid) -> Result<(), Twin> {
         let statuses = self.probe_seeds(dialer, Some(own)).await;
-        let same = statuses
-            .iter()
-            .find(|(_, status)| *status == SeedStatus::SameNode);
-        same.map_or(Ok(()), |(seed, _)| Err(Self::duplicate(&self.seeds[*seed])))
+        find_twin(&statuses).cloned().map_or(Ok(()), Err)
     }
 
     /// `own` is this node's cluster, if it has one.
@@ -274,7 +266,10 @@ impl JoiningNode {
         };
 
         match within(PROBE_TIMEOUT, seed(dialer, at).probe(request)).await {
-            Ok(response) if self.is_same_node(&response, own) => SeedStatus::SameNode,
+            Ok(response) if self.is_same_node(&response, own) => SeedStatus::SameNode(Twin {
+                address: at.to_owned(),
+                is_up: response.is_up,
+            }),
             Ok(response) if response.cluster.is_some() => Lineage::of_probed(&response)
                 .map_or_else(
                     || SeedStatus::Unreachable("its cluster id is malformed".to_owned()),
@@ -324,6 +319,13 @@ impl JoiningNode {
     }
 }
 
+fn find_twin(statuses: &[(usize, SeedStatus)]) -> Option<&Twin> {
+    statuses.iter().find_map(|(_, status)| match status {
+        SeedStatus::SameNode(twin) => Some(twin),
+        _ => None,
+    })
+}
+
 /// The seeds that belong to a cluster.
 fn members(statuses: &[(usize, SeedStatus)]) -> impl Iterator<Item = (usize, &Lineage)> {
     statuses.iter().filter_map(|(seed, status)| match status {
@@ -350,7 +352,7 @@ fn cause(status: &tonic::Status) -> String {
     }
 
     let reason = error.to_string();
-    if reason.contains("certificate") {
+    if io_cause(status).map(DialFailure::of) == Some(DialFailure::OtherSecret) {
         format!("{reason}; does it have the same secret?")
     } else {
         reason
@@ -453,7 +455,13 @@ mod tests {
     #[test]
     fn another_process_of_this_node_is_a_reason_to_stop() {
         let statuses = [
-            (1, SeedStatus::SameNode),
+            (
+                1,
+                SeedStatus::SameNode(Twin {
+                    address: "b:1".to_owned(),
+                    is_up: true,
+                }),
+            ),
             (2, SeedStatus::Member(lineage(1, &[]))),
         ];
         assert!(

@@ -2,7 +2,8 @@
 //!
 //! Both would vote, which could elect two leaders. A process that has exited sends no more
 //! heartbeats, but one whose directory was copied still does. So the newer process has to wait
-//! until the older one is silent, and must stop if the older one keeps running.
+//! until the older one is silent, and must stop if the older one keeps running. The
+//! exception is a newer process that answers at the member's address; see `copies`.
 
 use std::time::Duration;
 

@@ -101,6 +101,12 @@ impl HeartbeatTable {
             .observe(process, now)
     }
 
+    /// Accepts this process as the node, so that any other one is a newcomer.
+    pub(crate) fn prefer(&self, node: NodeId, process: Uuid, now: Duration) {
+        let detector = DuplicateNodeDetector::first(process, now);
+        self.processes.lock().insert(node, detector);
+    }
+
     /// Whether another process has recently sent heartbeats as this node.
     pub(crate) fn has_other_process(&self, node: NodeId, process: Uuid, now: Duration) -> bool {
         let processes = self.processes.lock();

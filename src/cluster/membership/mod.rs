@@ -2,6 +2,7 @@
 
 pub(crate) mod admin;
 pub mod bootstrap;
+pub mod copies;
 pub(crate) mod duplicates;
 pub(crate) mod file_guard;
 pub(crate) mod foreign;

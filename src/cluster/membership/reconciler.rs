@@ -116,7 +116,9 @@ impl<G: RaftMember> Reconciler<G> {
             // The view is built again, because a heartbeat may have arrived during the pings.
             let view = self.view(&exited);
             if let Some(action) = view.and_then(|view| planner.next_action(&view)) {
-                if self.spawn_guarded(&action, &guarded_log) {
+                // Only an operator may give up the writes that a diverged member alone has.
+                let is_held = matches!(action, Action::Remove(id) if self.group.has_diverged(id));
+                if is_held || self.spawn_guarded(&action, &guarded_log) {
                     planner.postpone(action, self.group.now() + GUARDED_RETRY);
                 } else {
                     logged.done(&action, self.execute(action.clone()).await);

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use hearth_base::clock::Timestamp;
 use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_base::worker::{Next, RunResult, Worker};
 use hearth_raft::NodeId;
@@ -15,6 +16,7 @@ use uuid::Uuid;
 
 use crate::Cluster;
 use crate::health_report::STALL_TIMEOUT;
+use crate::membership::copies::RefusedCopies;
 use crate::raft_group::{RaftClient, RaftMember};
 use crate::status::pushed::PushedStatuses;
 
@@ -32,6 +34,7 @@ const ACKNOWLEDGEMENT_TIMEOUT: Duration = Duration::from_secs(8);
 pub(crate) struct Peers {
     observations: Mutex<Observations>,
     pub pushed: PushedStatuses,
+    pub copies: RefusedCopies,
 }
 
 #[derive(Default)]
@@ -140,7 +143,12 @@ impl Cluster {
     async fn check_peers(self) -> RunResult {
         self.remember_hosts();
         self.check_acknowledgements();
+        self.report_copies();
+
         let others = self.others();
+        self.group
+            .contacts()
+            .retain(|node| others.iter().any(|(id, ..)| *id == node));
         self.peers
             .lock()
             .failed_pings
@@ -186,6 +194,8 @@ impl Cluster {
         let sent = self.group.now();
         let delay = client.ping(node, &address).await?;
         let elapsed = self.group.now().saturating_sub(sent);
+
+        self.group.contacts().record_ping(node, Timestamp::now());
         Ok(delay.map(|delay| elapsed.saturating_sub(delay)))
     }
 

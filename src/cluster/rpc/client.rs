@@ -294,6 +294,24 @@ impl PeerClient {
         within(ADMIN_RPC_TIMEOUT, client.join(request)).await
     }
 
+    /// See [`Dialer::check`].
+    pub(crate) async fn check_connection(&self, node: NodeId, at: &str) -> std::io::Result<()> {
+        self.inner.dialer.check(at, self.name(node)).await
+    }
+
+    /// Identifies the process that gets the calls to a member. Waits for the response without a timeout.
+    pub(crate) async fn identify(
+        &self,
+        node: NodeId,
+        address: &MemberAddress,
+    ) -> Result<ProbeResponse, Status> {
+        let mut client = self.connection(node, address).pings.clone();
+        client
+            .probe(ProbeRequest::default())
+            .await
+            .map(Response::into_inner)
+    }
+
     /// Identifies the node at this address.
     pub(crate) async fn probe(&self, at: &str) -> Result<ProbeResponse, Status> {
         self.probe_with(at, ProbeRequest::default()).await

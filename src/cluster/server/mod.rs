@@ -23,8 +23,8 @@ use hearth_transport::cluster::{
 };
 use hearth_transport::cluster::{
     CheckRejoinRequest, CheckRejoinResponse, CompactRequest, CompactResponse, DiagnosticsRequest,
-    DiagnosticsResponse, FindDamageRequest, FindDamageResponse, ReadTableRequest,
-    ReadTableResponse, ScrubRequest, ScrubResponse, TableRecord,
+    DiagnosticsResponse, ExitRequest, ExitResponse, FindDamageRequest, FindDamageResponse,
+    ReadTableRequest, ReadTableResponse, ScrubRequest, ScrubResponse, TableRecord,
 };
 use hearth_transport::{NodeName, Peer};
 use openraft::raft::WriteOption;
@@ -42,6 +42,7 @@ use super::raft_group::{HeartbeatError, RaftClient, RaftMember};
 use super::read_index::index_for_follower;
 use super::rpc::client::MAX_MESSAGE_BYTES;
 use super::rpc::traced::{RpcSpan, Ticket};
+use super::status::absence::NOT_JOINED;
 use super::{Cluster, OpenraftGroup, StartupWait};
 
 /// How many batches of proposal responses may be queued for sending.
@@ -95,7 +96,7 @@ impl ClusterService {
 
 fn joined(cluster: &OnceLock<Cluster>) -> Result<&Cluster, Status> {
     let cluster = cluster.get();
-    cluster.ok_or_else(|| Status::unavailable("this node has not joined yet"))
+    cluster.ok_or_else(|| Status::unavailable(NOT_JOINED))
 }
 
 /// Returns the cluster and the caller's id. Fails unless the caller is a member.
@@ -156,6 +157,7 @@ impl Calls for ClusterService {
                 .into(),
             process: process().into_bytes().to_vec().into(),
             format: self.format.into(),
+            is_up: self.cluster.get().is_some_and(Cluster::is_up),
             predecessors: identity
                 .map(|identity| Lineage::of(identity).encode_predecessors())
                 .unwrap_or_default(),
@@ -228,6 +230,8 @@ impl Calls for ClusterService {
     async fn heartbeat(&self, request: Request<HeartbeatRequest>) -> RpcResult<HeartbeatResponse> {
         let (cluster, from) = self.for_member(&request)?;
         let heartbeat = request.into_inner();
+        cluster.prefer_reachable_process(from, &heartbeat).await;
+
         match receive_heartbeat(
             &cluster.group,
             &cluster.views,
@@ -334,6 +338,15 @@ impl Calls for ClusterService {
             .await
             .err();
         Ok(Response::new(CheckRejoinResponse { refused }))
+    }
+
+    /// The caller may have failed before it got its certificate, so the cluster's secret is enough.
+    async fn report_exit(&self, request: Request<ExitRequest>) -> RpcResult<ExitResponse> {
+        let peer = request.extensions().get::<Peer>().copied();
+        let peer = peer.ok_or_else(|| Status::unauthenticated("the caller is unknown"))?;
+
+        joined(&self.cluster)?.observe_exit(request.into_inner(), peer.ip);
+        Ok(Response::new(ExitResponse {}))
     }
 
     async fn share(&self, request: Request<ShareRequest>) -> RpcResult<ShareResponse> {

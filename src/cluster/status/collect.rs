@@ -26,6 +26,7 @@ use openraft::async_runtime::WatchReceiver;
 use tokio::time::timeout;
 use uuid::Uuid;
 
+use super::absence::{self, Absence};
 use super::{MemberStatus, NodeReport, Overview};
 use crate::raft_group::{GroupMember, RaftClient, RaftMember};
 use crate::{Cluster, RaftCallError, local_node};
@@ -140,6 +141,8 @@ impl Cluster {
             zone: self.own.zone.clone(),
             unchecked: Some(unchecked),
             console_url: self.group.hosts().console_url(self.group.me()),
+            process: hearth_base::ids::process().into_bytes().to_vec().into(),
+            contacts: self.group.contacts().all(),
         }
     }
 
@@ -193,6 +196,7 @@ impl Cluster {
                 .max()
                 .unwrap_or(0);
             let mut members = self.members();
+            self.explain_absences(&mut members, &mut responses);
             for member in &mut members {
                 if let Some(own) = responses.get_mut(&member.id) {
                     member.zone = own.zone.take();
@@ -249,6 +253,32 @@ impl Cluster {
             self.retention_plan.send_replace(overview.retention_plan());
             overview
         })
+    }
+
+    /// Gives each member without a status the reason that follows from what all the others know.
+    fn explain_absences(
+        &self,
+        members: &mut [MemberStatus],
+        responses: &mut BTreeMap<NodeId, StatusResponse>,
+    ) {
+        let contacts = self.group.contacts();
+        let mut known_to_others = Vec::new();
+        for response in responses.values_mut() {
+            if response.node == self.group.me() {
+                // This status is older than the outcome of the requests for the others.
+                response.contacts = contacts.all();
+            } else {
+                contacts.record_status(response, Timestamp::now());
+                known_to_others.extend_from_slice(&response.contacts);
+            }
+        }
+
+        for member in members
+            .iter_mut()
+            .filter(|member| !responses.contains_key(&member.id))
+        {
+            member.absence = contacts.explain(member.id, &known_to_others);
+        }
     }
 
     /// A member's recent warnings, oldest first; `None` if it does not respond.
@@ -391,10 +421,18 @@ impl Cluster {
                 .checksum_at
                 .map_or(Duration::ZERO, |_| CHECKSUM_TIMEOUT);
         let (calls, address) = (self.group.peer_client().ok()?, self.group.address_of(id)?);
-        self.storage
-            .waiting
-            .request_status(calls, id, &address, request, limit)
-            .await
+
+        // A relayed request and a checksum can fail although this member answers.
+        if request.relay_to.is_some() || request.checksum_at.is_some() {
+            return calls.status(id, &address, request, limit).await.ok();
+        }
+
+        let response = absence::request_status(calls, id, &address, request, limit).await;
+        let failure = response.as_ref().err().cloned();
+        self.group
+            .contacts()
+            .record_call(id, failure, Timestamp::now());
+        response.ok()
     }
 
     /// A node's planned maintenance, unless that came with a restore or a recovery.
@@ -438,7 +476,7 @@ impl Cluster {
             voter,
             zone: nodes.zone(uuid).map(str::to_owned),
             report: None,
-            waiting: self.storage.waiting.reason(id),
+            absence: None,
             maintenance: self.maintenance(uuid),
             console_url: self.group.hosts().console_url(id),
         }
@@ -475,6 +513,7 @@ fn report(own: StatusResponse, last: u64, pinned_index: Option<u64>) -> NodeRepo
         flush_delay: Duration::from_millis(own.flush_delay_ms),
         scheduling_delay: own.scheduling_delay_micros.map(Duration::from_micros),
         unreachable: own.unreachable,
+        failed_calls: own.contacts.iter().filter_map(Absence::of_link).collect(),
         round_trips: own
             .round_trips
             .iter()

@@ -1,5 +1,6 @@
 //! The status of the cluster and of each member, as `hearth cluster status` shows it.
 
+pub(crate) mod absence;
 mod collect;
 pub(crate) mod names;
 pub(crate) mod pushed;
@@ -19,6 +20,7 @@ use hearth_state::nodes::Retention;
 use hearth_transport::cluster::SharedConfig;
 use uuid::Uuid;
 
+use self::absence::Absence;
 use super::health_report::STALL_TIMEOUT;
 
 #[derive(Clone, Debug)]
@@ -41,8 +43,8 @@ pub struct MemberStatus {
     pub zone: Option<String>,
     /// `None` if it did not respond.
     pub report: Option<NodeReport>,
-    /// Why it has no report, if its process runs but waits for a repair before it starts.
-    pub waiting: Option<String>,
+    /// Why it has no report, and since when it has not been seen.
+    pub absence: Option<Absence>,
     pub maintenance: Option<Maintenance>,
     /// Where its console was when it last answered.
     pub console_url: Option<String>,
@@ -97,6 +99,8 @@ pub struct NodeReport {
     pub scheduling_delay: Option<Duration>,
     /// The members that do not answer its pings.
     pub unreachable: Vec<NodeId>,
+    /// Why its requests for the statuses of these members fail. Releases before 0.7 send none.
+    pub failed_calls: Vec<(NodeId, Absence)>,
     /// The round-trip time to each member that answers. Releases before 0.5 send none.
     pub round_trips: Vec<(NodeId, Duration)>,
     /// From the leader: the members that have long acknowledged none of the entries that they lack.
@@ -162,6 +166,20 @@ pub struct Upgrade {
     /// The members that are not ready for it, each with the reason. If there are none, the upgrade
     /// happens immediately.
     pub waits_for: Vec<(NodeId, String)>,
+}
+
+impl Upgrade {
+    /// A sentence for the operator, if the removal of these members would start the upgrade.
+    pub fn removal_warning(&self, removed: &[NodeId]) -> Option<String> {
+        let is_removed = |(node, _): &(NodeId, String)| removed.contains(node);
+        let would_start = !self.waits_for.is_empty() && self.waits_for.iter().all(is_removed);
+        would_start.then(|| {
+            format!(
+                "The removal switches the cluster to store format {} for good, so that it can no longer be downgraded.",
+                self.format
+            )
+        })
+    }
 }
 
 impl Overview {
@@ -232,7 +250,7 @@ mod tests {
             joined: None,
             zone: None,
             voter: true,
-            waiting: None,
+            absence: None,
             maintenance: None,
             console_url: None,
             report,

@@ -8,8 +8,7 @@ use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_raft::NodeId;
 
 use crate::Cluster;
-use crate::health_report::display_names;
-use crate::raft_group::{GroupMember, RaftClient, RaftMember};
+use crate::raft_group::{GroupMember, RaftClient, RaftMember, unnamed};
 
 /// The last known host of each member. The replicated state forgets that of a node that is down.
 #[derive(Clone, Default)]
@@ -116,6 +115,28 @@ impl Cluster {
         }));
         hosts.insert(self.group.me(), self.own.host.clone());
     }
+}
+
+/// The host, the address and the id of a node.
+pub type NodeLocation<'n> = (Option<&'n str>, Option<&'n str>, u64);
+
+/// Display names for nodes: the host name, with the port if several nodes share a host. Nodes that
+/// share both are named by their addresses.
+pub fn display_names(nodes: &[NodeLocation]) -> Vec<String> {
+    fn port(address: Option<&str>) -> Option<&str> {
+        address?.rsplit(':').next()
+    }
+    let name = |&(host, address, id): &NodeLocation| {
+        let on_host = || nodes.iter().filter(|other| other.0 == host);
+        let on_port = on_host().filter(|other| port(other.1) == port(address));
+        match (host, port(address)) {
+            (Some(host), _) if on_host().count() == 1 => host.to_owned(),
+            (Some(host), None) => host.to_owned(),
+            (Some(host), Some(port)) if on_port.count() == 1 => format!("{host}:{port}"),
+            _ => address.map_or_else(|| unnamed(id), str::to_owned),
+        }
+    };
+    nodes.iter().map(name).collect()
 }
 
 #[cfg(test)]

@@ -34,14 +34,12 @@ use crate::raft_group::GroupMember;
 use crate::{Cluster, PeerClient};
 
 const UNREACHABLE: &str = "it cannot be reached";
-use crate::status::waiting::WaitingMembers;
 
 /// What the tasks of this module share.
 #[derive(Default)]
 pub(crate) struct Storage {
     /// As in a status response.
     pub migration: AtomicU32,
-    pub waiting: WaitingMembers,
     is_out_of_space: AtomicBool,
     /// Whether any member is below its reserve.
     is_short_of_space: AtomicBool,

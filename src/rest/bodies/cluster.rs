@@ -1,5 +1,6 @@
 //! JSON bodies of `/hearth/v1/cluster`.
 
+use hearth_service::cluster::AbsenceReason;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -125,6 +126,8 @@ pub struct ClusterMember {
     pub up: bool,
     /// Whether it responded to this request.
     pub reachable: bool,
+    /// Why it did not respond; null if it did.
+    pub absence: Option<NodeAbsence>,
     /// Whether it has been drained.
     pub draining: Option<bool>,
     /// Its planned maintenance, from a drain until it serves again.
@@ -143,6 +146,19 @@ pub struct ClusterMember {
     pub checksum: Option<StateChecksum>,
     /// The results of its pings to the other members. A link that has not been measured is left out.
     pub links: Option<Vec<NodeLink>>,
+}
+
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(inline)]
+pub struct NodeAbsence {
+    /// The kind of the error. Later releases may add kinds.
+    #[schemars(extend("enum" = AbsenceReason::ALL.map(AbsenceReason::name)))]
+    pub reason: String,
+    /// The error with which it exited, or with which calls to it fail.
+    pub message: String,
+    /// When any running node last heard from it, or else first missed it, in milliseconds since 1970.
+    pub since_time: i64,
 }
 
 #[derive(Serialize, Deserialize, JsonSchema)]
@@ -263,7 +279,7 @@ pub struct LeadershipTransfer {
 #[serde(rename_all = "camelCase")]
 pub(crate) struct ConfirmedTime {
     /// The time that was confirmed.
-    pub time: DateTime,
+    pub time: super::DateTime,
 }
 
 /// What the voters tolerate while all of them are up.

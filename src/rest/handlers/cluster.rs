@@ -16,8 +16,9 @@ use crate::bodies::DateTime;
 use crate::bodies::cluster::{
     AcceptedTolerance, ArchiveRetention, ClusterHealth, ClusterMember, ClusterMembers,
     ClusterStatus, ClusterZone, Compaction, ConfirmedTime, FormatUpgrade, HealthFinding,
-    HeldRetention, LeadershipTransfer, NodeDrain, NodeLink, NodeMaintenance, NotificationRecipient,
-    NotificationTest, SetAside, StateChecksum, UnarchivedMessages, UpgradeBlocker, Worker,
+    HeldRetention, LeadershipTransfer, NodeAbsence, NodeDrain, NodeLink, NodeMaintenance,
+    NotificationRecipient, NotificationTest, SetAside, StateChecksum, UnarchivedMessages,
+    UpgradeBlocker, Worker,
 };
 
 #[derive(Parameters)]
@@ -352,7 +353,7 @@ fn health(verdict: &Verdict) -> ClusterHealth {
             _ => None,
         },
         message: problem.text(),
-        remedy: problem.finding.remedy().map(str::to_owned),
+        remedy: problem.remedy().map(str::to_owned),
     };
     ClusterHealth {
         status: verdict.severity().map_or("ok", Severity::name).to_owned(),
@@ -423,6 +424,11 @@ fn entity(leader: Option<u64>, member: &MemberStatus) -> ClusterMember {
         senior: member.seniority == Some(1),
         up: member.seniority.is_some(),
         reachable: report.is_some(),
+        absence: member.absence.as_ref().map(|absence| NodeAbsence {
+            reason: absence.reason.name().to_owned(),
+            message: absence.message(),
+            since_time: absence.since.millis(),
+        }),
         draining: report.map(|report| report.draining),
         maintenance: member.maintenance.map(|one| NodeMaintenance {
             start_time: one.since.millis(),

@@ -28,6 +28,7 @@ async fn status(call: &Call) -> Result<Encoded<Clustering>> {
 /// List the nodes of the cluster.
 ///
 /// The senior member, which has been in the cluster longest, comes first. A standalone node lists no nodes.
+/// The IP address in `hostName` is the one that the node had when it started; restart a node after renumbering it.
 #[endpoint(GET "/plugins/restapi/v1/clustering/nodes", CLUSTERING, key("nodeID"))]
 async fn list(call: &Call) -> Result<Listing<ClusterNodes>> {
     Ok(listing::buffered(call.accept, members(call).await?))

@@ -42,8 +42,8 @@ use hearth_cluster::AdminError;
 // Protocol crates do not depend on the crates below the service layer.
 use hearth_cluster::Compaction;
 pub use hearth_cluster::{
-    MemberStatus, Overview, RelayError, Unavailable, Upgrade, ZoneReport, ZoneStatus, checksums,
-    health_report, history, incidents, restart,
+    Absence, AbsenceReason, MemberStatus, Overview, RelayError, Unavailable, Upgrade, ZoneReport,
+    ZoneStatus, checksums, health_report, history, incidents, restart,
 };
 pub use hearth_raft::{Damage, NodeId};
 use hearth_state::Command;

@@ -9,7 +9,12 @@ use super::page;
 fn further_reading(check: Check) -> Option<(&'static str, &'static str)> {
     Some(match check {
         Check::Quorum | Check::ForeignCluster => ("Quorum loss", "operations/quorum-loss.md"),
-        Check::Members | Check::Redundancy => ("Membership", "operations/membership.md"),
+        Check::Members => ("Absent nodes", "operations/absent-nodes.md"),
+        Check::Redundancy => ("Membership", "operations/membership.md"),
+        Check::DuplicateNode => (
+            "Cloned machines",
+            "operations/absent-nodes.md#cloned-machines",
+        ),
         Check::Crashes => ("Troubleshooting", "operations/troubleshooting.md"),
         Check::Backup => ("Backups", "operations/backup.md"),
         Check::Divergence => ("Diverged nodes", "operations/divergence.md"),

@@ -80,7 +80,7 @@ async fn member_status(world: &World, observer: &Process, member: GroupMember) -
         voter: member.voter,
         zone: host.zone.clone(),
         report,
-        waiting: None,
+        absence: None,
         maintenance: None,
         console_url: None,
     }

@@ -57,7 +57,7 @@ fn advice(problem: &Problem, link: Option<String>) -> Markup {
     html! {
         p.notice.bad[problem.finding.severity == Severity::Critical] { span {
             b { "What to do:" } " "
-            @if let Some(remedy) = problem.finding.remedy() { (prose(remedy)) " " }
+            @if let Some(remedy) = problem.remedy() { (prose(remedy)) " " }
             @if let Some(link) = link { a href=(link) { "Details" } }
         } }
     }
@@ -97,7 +97,7 @@ pub(super) fn notice(problem: &Problem, link: Option<String>) -> Markup {
     html! {
         p.notice.bad[severity == Severity::Critical] { span {
             b { (severity.label()) ":" } " " (prose(&problem.text())) ". "
-            @if let Some(remedy) = problem.finding.remedy() { (prose(remedy)) " " }
+            @if let Some(remedy) = problem.remedy() { (prose(remedy)) " " }
             @if let Some(link) = link { a href=(link) { "Details" } }
         } }
     }
@@ -144,6 +144,7 @@ pub(super) fn details(problem: &Problem) -> String {
         Check::ServerErrors | Check::Panics => of_node("logs?node="),
         Check::Quorum
         | Check::Divergence
+        | Check::DuplicateNode
         | Check::Redundancy
         | Check::Connectivity
         | Check::Configuration

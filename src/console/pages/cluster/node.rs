@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use futures_util::future::join3;
 use hearth_service::cluster::maintenance::{Deadline, DrainOutcome};
-use hearth_service::cluster::{MemberStatus, NodeId, Overview};
+use hearth_service::cluster::{Absence, MemberStatus, NodeId, Overview};
 use maud::{Markup, html};
 use tokio::time::timeout;
 
 use super::nodes::{selected_node, state};
-use super::{certificates, history, logs, memory};
+use super::{certificates, history, logs, memory, topology};
 use crate::context::call::Call;
 use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
@@ -28,7 +28,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         .find(|member| member.id.to_string() == id);
     let member = found.ok_or_else(|| PageError::not_found("node", id))?;
     if call.query.get("do") == "remove" && call.may_send("node", "remove") {
-        return Ok(confirm_removal(call, member));
+        return Ok(confirm_removal(call, &overview, member));
     }
     if call.query.get("do") == "drain" && call.may_send("node", "drain") {
         let blocker = call.service().cluster.restart_blocker(&overview, member.id);
@@ -66,6 +66,7 @@ fn details(call: &Call, member: &MemberStatus) -> Markup {
     let up = call.state.nodes.get(member.uuid);
     let report = member.report.as_ref();
     html! {
+        (topology::absence(member))
         dl.facts {
             div { dt { "Address" } dd.mono { (member.address.as_deref().unwrap_or("none (standalone)")) } }
             div { dt { "Up since" } dd { @if let Some(up) = up { (time(up.joined)) } @else { "down" } } }
@@ -111,7 +112,11 @@ async fn certificate(call: &Call, member: &MemberStatus) -> Markup {
 
 fn workers(member: &MemberStatus) -> Markup {
     let Some(report) = &member.report else {
-        let reason = member.waiting.as_deref().unwrap_or("unreachable");
+        let reason = member
+            .absence
+            .as_ref()
+            .and_then(Absence::state)
+            .unwrap_or("unreachable");
         return html! { p.empty { "The node is " (reason) "." } };
     };
     if report.workers.is_empty() {
@@ -180,10 +185,15 @@ fn drain_message(outcome: &DrainOutcome, state: &str) -> String {
     message
 }
 
-fn confirm_removal(call: &Call, member: &MemberStatus) -> PageContent {
+fn confirm_removal(call: &Call, overview: &Overview, member: &MemberStatus) -> PageContent {
     let (name, id) = (display_name(member), member.id.to_string());
+    let warning = overview
+        .next_format()
+        .and_then(|upgrade| upgrade.removal_warning(&[member.id]));
     let main = html! {
         h1 { "Remove " (name) " from the cluster?" }
+        (topology::absence(member))
+        @if let Some(warning) = warning { p.notice { span { (warning) } } }
         p { "The node cannot rejoin with its data, only as a new node. Its sessions are closed, and it no longer counts towards the quorum." }
         form.form method="post" action="node" {
             (call.hidden_fields("remove"))

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use hearth_service::cluster::{MemberStatus, Overview};
+use hearth_service::cluster::{AbsenceReason, MemberStatus, Overview};
 use maud::{Markup, html};
 
 use crate::context::call::Call;
-use crate::ui::format::{count, number, time};
+use crate::ui::format::{count, exact_time, number, time};
 
 /// From this round-trip time on, a link is marked as slow.
 const SLOW_ROUND_TRIP: Duration = Duration::from_millis(100);
@@ -108,10 +108,20 @@ fn card(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
                 div { dt { "Lag" } dd { (lag(member)) } }
                 div { dt { "Sessions" } dd { (number(call.state.sessions.len_on(member.uuid) as u64)) } }
             }
+            (absence(member))
             @if let Some(maintenance) = member.maintenance {
                 p.warn { "In maintenance, due back " (time(maintenance.deadline)) }
             }
             @if !broken.is_empty() { p.bad { "Cannot reach " (broken.join(", ")) } }
+        }
+    }
+}
+
+/// Since when and why a node has not answered. Empty for one that does.
+pub(super) fn absence(member: &MemberStatus) -> Markup {
+    html! {
+        @if let Some(absence) = &member.absence {
+            p.absence { b { "Absent since " (exact_time(absence.since)) } br; (absence.message()) }
         }
     }
 }
@@ -165,8 +175,10 @@ pub(super) fn condition(
     overview: &Overview,
     member: &MemberStatus,
 ) -> (&'static str, &'static str, &'static str) {
+    let reason = member.absence.as_ref().map(|absence| absence.reason);
     match &member.report {
-        None if member.waiting.is_some() => ("bad", "■", "awaiting repair"),
+        None if reason == Some(AbsenceReason::Diverged) => ("bad", "■", "diverged"),
+        None if reason == Some(AbsenceReason::AwaitingRepair) => ("bad", "■", "awaiting repair"),
         None if member.maintenance.is_some() => ("warn", "▲", "in maintenance"),
         None if !overview.shows_quorum() => ("warn", "?", "unreachable from here"),
         None if member.seniority.is_none() => ("bad", "■", "down"),

@@ -6,6 +6,7 @@ use std::process::Command;
 
 use clap::Args;
 use hearth_base::config::{Cluster, Config};
+use hearth_base::panics;
 use hearth_base::secrets::Secret;
 use hearth_base::{scheduling_delay, telemetry, threads};
 use tokio::signal::unix::{SignalKind, signal};
@@ -153,12 +154,22 @@ async fn run_node(config: Config, options: StartOptions) -> Result<(), Failure> 
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
 
+    let exit_reporter = options.exit_reporter.clone();
+    let panic_reporter = exit_reporter.clone();
+    panics::on_fatal(move |error| panic_reporter.report(error));
+
     // A start may wait indefinitely for other nodes, so a signal ends it too.
     let node = tokio::select! {
-        node = Node::start(config, options) => node.inspect_err(restart_if_set_aside).map_err(start_failure)?,
+        node = Node::start(config, options) => node,
         _ = terminate.recv() => return Ok(()),
         _ = interrupt.recv() => return Ok(()),
     };
+
+    let node = node.map_err(|error| {
+        restart_if_set_aside(&error);
+        exit_reporter.report(&error.to_string());
+        start_failure(error)
+    })?;
 
     let manager = ServiceManager::from_environment();
     let fatal_error = tokio::select! {
@@ -167,6 +178,11 @@ async fn run_node(config: Config, options: StartOptions) -> Result<(), Failure> 
         reason = node.stopped() => Some(reason),
         never = manager.report_status(&node) => match never {},
     };
+
+    // Before the shutdown, which a failed disk can hold up.
+    if let Some(reason) = &fatal_error {
+        exit_reporter.report(reason);
+    }
 
     tracing::info!("stopping");
     manager.stopping();

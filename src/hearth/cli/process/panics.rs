@@ -47,6 +47,7 @@ fn exit_after_sled_panic(info: &PanicHookInfo<'_>) -> ! {
     journal::print_failure(&format!(
         "the store in the data directory is damaged ({cause}): {REMEDY}"
     ));
+    panics::report_fatal(&format!("the store is damaged ({cause})"));
     std::process::exit(1)
 }
 

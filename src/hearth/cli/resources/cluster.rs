@@ -4,7 +4,7 @@ use clap::ArgMatches;
 use hearth_rest::bodies::cluster::{Compaction, LeadershipTransfer, NotificationTest};
 use hearth_rest::handlers as api;
 
-use super::{Resource, drain, integrity, next, node_table, report, status};
+use super::{Resource, drain, integrity, next, node_table, remove_node, report, status};
 use crate::cli::arguments::{SINCE, UNTIL};
 use crate::cli::output::{Column, sanitize};
 use crate::cli::request::{self, fetch, parse, print_rows};
@@ -128,7 +128,8 @@ static VERBS: &[Verb] = &[
         &api::cluster::REMOVE,
     )
     .node("{id}")
-    .care(ConfirmPolicy::AskOnTerminal),
+    .care(ConfirmPolicy::AskOnTerminal)
+    .run(remove_node::run),
     verb(
         "accept-tolerance",
         "Accept that the cluster tolerates fewer failures than it once did",

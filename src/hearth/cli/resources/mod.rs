@@ -27,6 +27,7 @@ mod personal;
 mod properties;
 mod pubsub;
 mod quotas;
+mod remove_node;
 mod report;
 mod resource;
 mod rooms;

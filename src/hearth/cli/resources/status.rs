@@ -1,6 +1,7 @@
 //! `hearth cluster status`: the result of the health checks, in one line and in detail.
 
 use clap::{Arg, ArgAction, ArgMatches};
+use hearth_base::clock::Timestamp;
 use hearth_cluster::checksums::{Comparison, compare};
 use hearth_cluster::health_report::{self, MemberView, NodeLocation, Verdict};
 use hearth_rest::bodies::cluster::{ClusterMember, ClusterStatus, FormatUpgrade};
@@ -96,10 +97,21 @@ pub(super) fn health(overview: &ClusterStatus) -> (bool, String) {
                 .map(|remedy| " ".repeat(INDENT) + remedy),
         );
     }
+    lines.extend(overview.nodes.0.iter().filter_map(absence_line));
+
     let mut lines = Vec::from_iter(lines.iter().map(|line| sanitize(line)));
     let muted = overview.silences.iter().map(silences::describe);
     lines.extend(muted.map(|one| format!("{:INDENT$}{one}", "silenced")));
     (health.healthy, lines.join("\n"))
+}
+
+fn absence_line(node: &ClusterMember) -> Option<String> {
+    let absence = node.absence.as_ref()?;
+    let since = Timestamp(absence.since_time).to_stamp();
+    Some(format!(
+        "{:INDENT$}{} since {since}: {}",
+        "absent", node.name, absence.message
+    ))
 }
 
 /// A node of an older release runs no health checks, but some can be derived from its response.
@@ -110,7 +122,8 @@ fn verdict_for_older_release(nodes: &[ClusterMember]) -> Verdict {
         obstacle: None,
         zone: None,
         unreachable: Vec::new(),
-        waiting: None,
+        absence: None,
+        failed_calls: Vec::new(),
         in_maintenance: false,
         name,
         voter: node.voter,

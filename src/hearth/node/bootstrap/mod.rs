@@ -42,6 +42,8 @@ pub struct StartOptions {
     pub requires_domain: bool,
     /// Stores the log and the tables elsewhere than in the data directory. For tests.
     pub engine: Option<hearth_raft::Engine>,
+    /// A clustered node enables it as soon as it knows its cluster.
+    pub exit_reporter: hearth_cluster::ExitReporter,
 }
 
 impl StartOptions {

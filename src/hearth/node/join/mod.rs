@@ -14,6 +14,7 @@ use hearth_base::ids::random_uuid;
 use hearth_base::secrets::Secret;
 use hearth_base::system;
 use hearth_cluster::membership::bootstrap::{BootstrapOutcome, JoiningNode};
+use hearth_cluster::membership::copies;
 use hearth_cluster::{
     Cluster, ClusterService, FileService, OpenraftGroup, PeerClient, RelayService, StartupWait,
 };
@@ -82,6 +83,19 @@ pub(crate) async fn open(
     let dialer = Dialer::new(&credentials, local_ip)?;
     let joining_node = joining_node(config, uuid, &advertise);
 
+    let report_exits_as = |identity: &Identity| {
+        let seeds = config.cluster.sorted_seeds();
+        options
+            .exit_reporter
+            .enable(dialer.clone(), identity.clone(), dir.clone(), seeds);
+    };
+
+    // A known copy must not even answer a probe, or the original could take itself for the second process.
+    if let Some(saved) = &saved {
+        report_exits_as(saved);
+        copies::check_not_copy(dir, saved).map_err(StartError::Join)?;
+    }
+
     // Set before the first probe arrives: a node whose identity is damaged must not look like one
     // without a cluster.
     let startup_wait = StartupWait::default();
@@ -138,11 +152,16 @@ pub(crate) async fn open(
     }
     // Only the node that creates the cluster has not published it yet.
     rpc_server.publish_identity(&credentials, node.identity())?;
+    report_exits_as(node.identity());
+    options
+        .exit_reporter
+        .add_members(node.peer_addresses().clone());
 
     // A copy of a running member must be refused before it can win an election.
     let peer_client = PeerClient::new(node.identity().cluster_id, dialer.clone());
     let group = OpenraftGroup::clustered(node.clone(), peer_client);
-    if let Err(reason) = joining_node.verify_previous_address(&dialer, &group).await {
+    if let Err(twin) = joining_node.verify_recorded_address(&dialer, &group).await {
+        let reason = twin.give_way(dir, node.identity());
         let _ = node.close().await; // the error below is the one to report
         return Err(StartError::Join(reason));
     }
@@ -170,13 +189,15 @@ pub(crate) async fn open(
 /// contradicts that identity too, the identity is damaged and the node rejoins.
 async fn verify_seeds(saved: &Identity, repair: &Repair<'_>) -> Result<(), StartError> {
     let verified = repair.node.verify_seeds(repair.dialer, saved.cluster_id);
-    let Err(reason) = verified.await else {
+    let Err(twin) = verified.await else {
         return Ok(());
     };
 
-    match repair::find_damage(repair.dir).await {
-        Some(error) => Err(repair.rejoin(error).await),
-        None => Err(StartError::Join(reason)),
+    match repair::check_store(repair.dir).await {
+        Ok(()) => Err(StartError::Join(twin.give_way(repair.dir, saved))),
+        Err(error @ OpenError::IdentityMissing(_)) => Err(repair.rejoin(error).await),
+        // The twin may be using this very directory.
+        Err(_) => Err(StartError::Join(twin.refusal())),
     }
 }
 

@@ -142,15 +142,9 @@ fn is_log_due(last_logged: &mut Option<Instant>) -> bool {
     is_due
 }
 
-/// Returns the error if the saved identity does not belong to the log beside it. Changes nothing.
-pub(super) async fn find_damage(dir: &Path) -> Option<OpenError> {
-    let opened = match StoppedNode::open(dir) {
-        Ok(node) => node.close().await,
-        Err(error) => Err(error),
-    };
-    opened
-        .err()
-        .filter(|error| matches!(error, OpenError::IdentityMissing(_)))
+/// Checks that the directory is not in use, and that the saved identity belongs to the log beside it. Changes nothing.
+pub(super) async fn check_store(dir: &Path) -> Result<(), OpenError> {
+    StoppedNode::open(dir)?.close().await
 }
 
 fn record_repair(dir: &Path, damage: &str, text: String) {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::config::WebhookFormat;
-use hearth_base::telemetry::health::{Check, Severity};
+use hearth_base::telemetry::health::Severity;
 use hearth_cluster::incidents::Alert;
 use serde_json::{Value, json};
 
@@ -73,7 +73,7 @@ fn alertmanager_alerts(notification: &Notification, alert: &Alert, now: Timestam
             },
             "annotations": {
                 "summary": alert.message,
-                "description": Check::named(&alert.key.check).map_or("", Check::remedy),
+                "description": alert.remedy.as_deref().unwrap_or_default(),
                 "severity": alert.severity,
                 "sender": notification.sender,
             },

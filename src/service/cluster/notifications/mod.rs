@@ -18,9 +18,10 @@ use std::time::{Duration, Instant};
 
 use hearth_base::clock::Timestamp;
 use hearth_base::config::WebhookFormat;
-use hearth_base::telemetry::health::{Check, Severity};
+use hearth_base::telemetry::health::Severity;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_cluster::Overview;
+use hearth_cluster::health_report::Verdict;
 use hearth_cluster::incidents::{Alert, IncidentKey, Medium, Round, Tracker};
 use tokio::sync::watch;
 
@@ -66,8 +67,8 @@ impl Notification {
         };
         let (domain, sender, time) = (&self.domain, &self.sender, self.time.to_stamp());
         let worst = self.alerts.first().filter(|alert| alert.end.is_none());
-        let check = worst.and_then(|alert| Check::named(&alert.key.check));
-        let remedy = check.map_or_else(String::new, |check| format!("\n{}", check.remedy()));
+        let remedy = worst.and_then(|alert| alert.remedy.as_ref());
+        let remedy = remedy.map_or_else(String::new, |remedy| format!("\n{remedy}"));
         format!("{lines}{remedy}\nHearth at {domain}, node {sender}, {time}")
     }
 }
@@ -273,8 +274,11 @@ impl Sender {
         if !self.has_format(WebhookFormat::Alertmanager) {
             return Vec::new();
         }
+
+        let verdict = Verdict::of(overview, overview.shows_quorum(), Timestamp::now());
         let records = self.backend.cluster.incident_store().records();
-        records.firing(self.medium, &overview.members)
+        let firing = records.firing(self.medium, &overview.members).into_iter();
+        firing.map(|alert| alert.with_remedy(&verdict)).collect()
     }
 
     /// A node that is cut off revives alerts that the others have ended, so it ends them again once it knows.
