@@ -10,8 +10,9 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hearth_base::telemetry::LogRateLimit;
 use hearth_http::LocalUser;
+use hearth_service::login_gate::{Attempt, Claim, LoginRequest, Throttled};
 use hearth_service::oidc::JwtKey;
-use hearth_service::properties::API_AUTH;
+use hearth_service::properties::{API_AUTH, API_SECRET};
 pub(crate) use hearth_service::properties::AuthKinds as Kinds;
 use hearth_service::{Caller, NamedKey, Operator, SECRET_HOLDER, Service};
 use hearth_state::State;
@@ -93,16 +94,7 @@ impl<'r> Credentials<'r> {
             header.to_mut().extend([",", value]);
         }
 
-        let encoded = match header.split_at_checked(6) {
-            Some((scheme, rest)) if scheme.eq_ignore_ascii_case("basic ") => rest.trim(),
-            _ => header.trim(),
-        };
-        let decoded = STANDARD.decode(encoded).ok();
-        let decoded = decoded.and_then(|bytes| String::from_utf8(bytes).ok());
-        let basic = decoded.and_then(|text| {
-            let (name, password) = text.split_once(':')?;
-            Some((name.to_owned(), password.to_owned()))
-        });
+        let basic = decode_basic(&header);
         Some(Self { header, basic })
     }
 
@@ -134,9 +126,58 @@ impl<'r> Credentials<'r> {
         offered.find_map(|offered| service.api_keys.verify_key(state, offered, address))
     }
 
-    fn name(&self) -> Option<&str> {
-        self.basic.as_ref().map(|(name, _)| name.as_str())
+    /// The API key or the JWT that these are. Like other API keys, they work whichever kinds of credentials are
+    /// accepted. They cannot be guessed, so they are not throttled.
+    async fn token(
+        &self,
+        service: &Service,
+        state: &State,
+        address: IpAddr,
+    ) -> Result<Option<Identity>> {
+        if let Some(key) = self.key(service, state, address) {
+            return Ok(Some(Identity::Key(key)));
+        }
+        let jwt_key = self.jwt_key(service, state, address).await?;
+        Ok(jwt_key.map(Identity::Jwt))
     }
+
+    /// Passes the login gate, for the user that the header names or else for the shared secret.
+    async fn enter<'a>(
+        &'a self,
+        service: &'a Service,
+        state: &State,
+        address: IpAddr,
+    ) -> Entered<'a> {
+        let gate = &service.login_gate;
+        let request = |claim| LoginRequest::new(claim, address, VIA).with_api_credentials(&self.header);
+        let Some((name, _)) = &self.basic else {
+            return gate.enter(state, request(Claim::SHARED_SECRET)).await;
+        };
+
+        // A shared secret may have the form of Basic credentials, and its network may be exempt.
+        let is_name_in_secret = || {
+            let secret = API_SECRET.get(state).and_then(decode_basic);
+            secret.is_some_and(|(own, _)| own == *name)
+        };
+        match gate.enter(state, request(Claim::user(name))).await {
+            Err(_) if is_name_in_secret() => gate.enter(state, request(Claim::SHARED_SECRET)).await,
+            entered => entered,
+        }
+    }
+}
+
+type Entered<'a> = std::result::Result<Attempt<'a>, Throttled>;
+
+/// The username and the password in an `Authorization` header.
+fn decode_basic(header: &str) -> Option<(String, String)> {
+    let encoded = match header.split_at_checked(6) {
+        Some((scheme, rest)) if scheme.eq_ignore_ascii_case("basic ") => rest.trim(),
+        _ => header.trim(),
+    };
+
+    let decoded = String::from_utf8(STANDARD.decode(encoded).ok()?).ok()?;
+    let (name, password) = decoded.split_once(':')?;
+    Some((name.to_owned(), password.to_owned()))
 }
 
 /// An authenticated caller.
@@ -181,32 +222,31 @@ pub(crate) async fn authenticate(
         return Err(ErrorKind::Unauthorized.about(path));
     };
 
-    if let Some(key) = credentials.key(service, state, address) {
-        return Ok(Identity::Key(key));
+    if let Some(identity) = credentials.token(service, state, address).await? {
+        return Ok(identity);
     }
 
-    let throttled = service
-        .login_throttle
-        .retry_after(address, credentials.name())
-        .is_some();
-    if let Some(identity) = verify(service, state, kinds, &credentials, address, throttled).await? {
+    let mut entered = credentials.enter(service, state, address).await;
+    if let Ok(attempt) = &mut entered
+        && let Some(identity) = verify(service, state, kinds, &credentials, attempt).await?
+    {
         return Ok(identity);
     }
 
     // Boxed, because this future is large and valid credentials do not need it.
-    let retry = retry_or_refuse(service, state, &credentials, address, throttled, path);
+    let retry = retry_or_refuse(service, state, &credentials, entered, address, path);
     Box::pin(retry).await
 }
 
 /// Checks credentials that failed in `state` against the newest state, because another node may
-/// have changed the password a moment ago. Records a failure if they fail there too. A node that cannot get
-/// that state must not call them wrong, because clients give up after a 401.
-async fn retry_or_refuse(
-    service: &Service,
+/// have changed the password or lifted the throttle a moment ago. Records a failure if they fail there too. A node
+/// that cannot get that state must not call them wrong, because clients give up after a 401.
+async fn retry_or_refuse<'a>(
+    service: &'a Service,
     state: &mut Arc<State>,
-    credentials: &Credentials<'_>,
+    credentials: &'a Credentials<'_>,
+    mut entered: Entered<'a>,
     address: IpAddr,
-    throttled: bool,
     path: &str,
 ) -> Result<Identity> {
     let newest = service.read().await;
@@ -214,63 +254,60 @@ async fn retry_or_refuse(
         && newer.index > state.index
     {
         *state = Arc::clone(newer);
-        if let Some(key) = credentials.key(service, state, address) {
-            return Ok(Identity::Key(key));
+        if let Some(identity) = credentials.token(service, state, address).await? {
+            if let Ok(attempt) = entered {
+                attempt.withdraw();
+            }
+            return Ok(identity);
+        }
+
+        if entered.is_err() {
+            entered = credentials.enter(service, state, address).await;
         }
         let kinds = accepted_kinds(state);
-        if let Some(identity) =
-            verify(service, state, kinds, credentials, address, throttled).await?
+        if let Ok(attempt) = &mut entered
+            && let Some(identity) = verify(service, state, kinds, credentials, attempt).await?
         {
             return Ok(identity);
         }
     }
 
-    let throttle = &service.login_throttle;
-    if let Some(seconds) = throttle
-        .record_failure(address, credentials.name(), VIA)
-        .await
-    {
-        return Err(ErrorKind::TooManyRequests.about(path).retry_after(seconds));
-    }
-
-    match newest {
-        Ok(_) => Err(ErrorKind::Unauthorized.about(path)),
-        Err(unavailable) => Err(ApiError::from(unavailable).at(path)),
-    }
+    let throttled = match entered {
+        Ok(attempt) => attempt.fail().await,
+        Err(throttled) => Some(throttled),
+    };
+    Err(match (throttled, newest) {
+        (Some(Throttled { retry_after }), _) => ErrorKind::TooManyRequests.about(path).retry_after(retry_after),
+        (None, Ok(_)) => ErrorKind::Unauthorized.about(path),
+        (None, Err(unavailable)) => ApiError::from(unavailable).at(path),
+    })
 }
 
-/// Checks the shared secret, a JWT, or a username and password. While the caller is throttled, only
-/// a recently verified password is accepted, because checking any other would cost a slow hash.
+/// Checks the shared secret, or a username and password.
 async fn verify(
     service: &Service,
     state: &State,
     accepted_kinds: Kinds,
     credentials: &Credentials<'_>,
-    address: IpAddr,
-    throttled: bool,
+    attempt: &mut Attempt<'_>,
 ) -> Result<Option<Identity>> {
+    let auth = &service.auth;
     if matches!(accepted_kinds, Kinds::Both | Kinds::Secret)
-        && service.auth.verify_secret(state, &credentials.header)
+        && auth.verify_secret(state, attempt, &credentials.header)
     {
         return Ok(Some(Identity::SecretHolder));
-    }
-
-    // Like other API keys, these work whichever kinds of credentials are accepted.
-    if let Some(key) = credentials.jwt_key(service, state, address).await? {
-        return Ok(Some(Identity::Jwt(key)));
     }
 
     if !matches!(accepted_kinds, Kinds::Both | Kinds::Basic) {
         return Ok(None);
     }
-    let Some((name, password)) = &credentials.basic else {
+    let Some((_, password)) = &credentials.basic else {
         return Ok(None);
     };
 
-    let login = (name.as_str(), password.as_str());
-    let mut operator = service.auth.cached_operator(state, login, address);
-    if operator.is_none() && !throttled {
-        operator = Box::pin(service.auth.verify_operator(state, login, address)).await?;
+    let mut operator = auth.cached_operator(state, attempt, password);
+    if operator.is_none() {
+        operator = Box::pin(auth.verify_operator(state, attempt, password)).await?;
     }
     Ok(operator.map(Identity::Operator))
 }

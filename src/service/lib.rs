@@ -11,7 +11,7 @@
 //! ```text
 //! service, backend             all managers; reading the state and executing commands
 //! caller, error, audit_text    who calls, what can fail, and what the audit log says of it
-//! auth, login_throttle         logins, lockouts and permissions; throttling of failed logins
+//! auth, login_gate             logins, lockouts and permissions; the throttle that all logins pass
 //! api_keys, devices            API keys; device tokens (XEP-0484)
 //! login_tokens                 login tokens and app passwords
 //! certificates                 the cluster's TLS certificate; reloading and expiry of those in use
@@ -76,7 +76,7 @@ mod https;
 pub mod import;
 pub mod jobs;
 pub mod ldap;
-mod login_throttle;
+pub mod login_gate;
 pub mod login_tokens;
 pub mod manifest;
 pub mod messages;
@@ -113,6 +113,6 @@ pub use date_time::DateTime;
 pub use devices::KnownToken;
 pub use error::{Invalid, ServiceError};
 pub use hearth_actors::{LastUpdate, Update, Updates};
-pub use login_throttle::SECRET_HOLDER;
+pub use login_gate::SECRET_HOLDER;
 pub use service::Service;
 pub use sessions::connections::Connection;

@@ -31,7 +31,7 @@ use crate::groups::GroupManager;
 use crate::import::Importer;
 use crate::jobs::JobManager;
 use crate::ldap::LdapManager;
-use crate::login_throttle::LoginThrottle;
+use crate::login_gate::LoginGate;
 use crate::login_tokens::LoginTokenManager;
 use crate::messages::MessageManager;
 use crate::oidc::OidcManager;
@@ -81,7 +81,7 @@ pub struct Service {
     pub import: Arc<Importer>,
     pub jobs: Arc<JobManager>,
     pub ldap: Arc<LdapManager>,
-    pub login_throttle: Arc<LoginThrottle>,
+    pub login_gate: Arc<LoginGate>,
     pub login_tokens: Arc<LoginTokenManager>,
     pub messages: Arc<MessageManager>,
     pub oidc: Arc<OidcManager>,
@@ -111,7 +111,7 @@ impl Service {
     /// [`ServiceError::Internal`] if the operating system's random number generator fails.
     pub fn new(backend: Backend, certificates: NodeCertificates) -> Result<Self, ServiceError> {
         let backend = Arc::new(backend);
-        let login_throttle = LoginThrottle::new(&backend);
+        let login_gate = LoginGate::new(&backend);
         let api_keys = ApiKeyManager::new(&backend);
         let certificates = CertificateManager::new(&backend, certificates);
         let communication_rules = CommunicationRuleManager::new(&backend);
@@ -137,9 +137,9 @@ impl Service {
         let files = FileManager::new(&backend);
         let search = SearchRunner::new(&backend);
         let users = UserManager::new(&backend, &archive);
-        let ldap = LdapManager::new(&backend, &login_throttle, &groups, &profiles, &users);
-        let auth = AuthManager::new(&backend, &ldap)?;
-        let oidc = OidcManager::new(&backend, &auth, &login_throttle);
+        let ldap = LdapManager::new(&backend, &login_gate, &groups, &profiles, &users);
+        let auth = AuthManager::new(&backend, &ldap, &login_gate)?;
+        let oidc = OidcManager::new(&backend, &auth, &login_gate);
         let webhooks = WebhookManager::new(&backend, &feed);
         let patches = PatchManager::new(&backend, &api_keys, &shared_bookmarks, &users, &webhooks);
         let jobs = JobManager::new(&backend, &api_keys);
@@ -181,7 +181,7 @@ impl Service {
             import,
             jobs,
             ldap,
-            login_throttle,
+            login_gate,
             login_tokens,
             messages,
             oidc,
@@ -219,6 +219,7 @@ impl Service {
         backend.cluster.start_storage_tasks();
         self.cluster.start_recording_losses();
         self.api_keys.start_key_usage();
+        self.login_gate.start_recording();
         start_upkeep(&self.certificates);
         self.retention.start_workers();
         jobs::start_runner(&self.jobs);

@@ -362,6 +362,8 @@ since! {
     format 7:
     /// The state has the last cluster time, and a jump of more than a day holds deletions.
     records_time,
+    /// The state has the networks that have recently used each credential, and how often an account's login throttle was lifted.
+    records_known_networks,
 }
 
 #[cfg(test)]

@@ -30,7 +30,7 @@
 //!
 //! ```text
 //! accounts         users, lockouts, devices, login_tokens, vcards, private (XML storage), cleanups
-//!                  (of deleted accounts and revoked keys), undeletions
+//!                  (of deleted accounts and revoked keys), undeletions, known_networks (for the login throttle)
 //! contacts         groups, rosters, blocks (privacy lists and blocklists), communication_rules
 //! messaging        sessions, messages, services (MUC), rooms, pubsub, files, components,
 //!                  federation, shared_bookmarks
@@ -79,6 +79,7 @@ macro_rules! collections {
             communication_rules: CommunicationRules = 29,
             shared_bookmarks: SharedBookmarks = 30,
             undeletions: Undeletions = 31,
+            known_networks: KnownNetworks = 32,
         }
     };
 }
@@ -102,6 +103,7 @@ pub mod identities;
 pub mod issuer;
 pub mod jobs;
 pub mod keys;
+pub mod known_networks;
 mod limit;
 pub mod lockouts;
 pub mod login_tokens;

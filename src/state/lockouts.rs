@@ -114,7 +114,13 @@ impl Collection for Lockouts {
         }
         match command {
             Command::Lock(name) => Ok(self.lock(cx, name, LockHolder::Administrator)),
-            Command::Unlock(name) => Ok(self.unlock(name)),
+            Command::Unlock(name) => {
+                let mut output = self.unlock(name.clone());
+                if cx.rules().records_known_networks() {
+                    output.effects.push(Effect::ThrottleLifted(name));
+                }
+                Ok(output)
+            }
         }
     }
 

@@ -1,4 +1,5 @@
-"""A data directory and a backup of each release since 0.2.0 give the answers that the release gave.
+"""A data directory and a backup of each release since 0.2.0 give the answers that the release gave. So does the archive of a
+continuous backup, since 0.6.0.
 
 Unlike the stores of `test_released.py`, the sample has an uploaded file, a job and a delegated administrator. In `answers.json`,
 `key` is an API key, `file` is the path of the upload, `login` is a login token of jörg, and every other entry is a path
@@ -12,6 +13,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 import requests
 
+from harness.backups import Archive
 from harness.cli import run_cli
 from harness.contents.run import KEEPING, unpack
 from harness.faults.clock import Clock
@@ -34,6 +36,17 @@ def restore_backup(node, sample):
     run_cli(node, "restore", sample / "backup", via="data-dir", check=True)
 
 
+def restore_archive(node, sample):
+    unpack(sample / "archive.tar.xz", node.folder.name)
+    archive = Archive(node.data.with_name("archive"))
+    assert archive.verify("--replay")["problems"] == []
+    archive.run("restore", "--data-dir", node.data, check=True)
+
+
+LOADERS = {"store.tar.xz": open_store, "backup": restore_backup, "archive.tar.xz": restore_archive}
+FILES = sorted(file for file in RELEASED.glob("*/sample/*") if file.name != "answers.json")
+
+
 def get(node, path):
     answer = node.api("GET", path.removeprefix("/hearth/v1"), own=path.startswith("/hearth/v1"), accept="application/json, application/xml")
     return [answer.status_code, answer.text]
@@ -53,9 +66,9 @@ def clock_of(recorded):
     return clock
 
 
-@pytest.mark.parametrize("load", [open_store, restore_backup])
-@pytest.mark.parametrize("sample", sorted(RELEASED.glob("*/sample")), ids=lambda folder: f"format {folder.parent.name}")
-def test_the_sample_gives_the_answers_of_its_release(sample, load):
+@pytest.mark.parametrize("source", FILES, ids=lambda file: f"format {file.parent.parent.name}, {file.name}")
+def test_the_sample_gives_the_answers_of_its_release(source):
+    sample, load = source.parent, LOADERS[source.name]
     recorded = json.loads((sample / "answers.json").read_text())
     key, file = recorded.pop("key"), recorded.pop("file")
     login = recorded.pop("login", None)

@@ -33,14 +33,25 @@ pub mod testing {
     use super::{Duration, millis};
 
     static SKIPPED_MS: AtomicI64 = AtomicI64::new(0);
+    static STEPPED_MS: AtomicI64 = AtomicI64::new(0);
 
     pub fn advance(span: Duration) {
         SKIPPED_MS.fetch_add(millis(span), Ordering::Relaxed);
     }
 
+    /// Moves only the wall clock, in either direction.
+    pub fn step(millis: i64) {
+        STEPPED_MS.fetch_add(millis, Ordering::Relaxed);
+    }
+
     /// Returns to the real time. No node may be running.
     pub fn reset() {
         SKIPPED_MS.store(0, Ordering::Relaxed);
+        STEPPED_MS.store(0, Ordering::Relaxed);
+    }
+
+    pub(super) fn stepped_ms() -> i64 {
+        STEPPED_MS.load(Ordering::Relaxed)
     }
 
     pub(super) fn skipped() -> Duration {
@@ -49,11 +60,16 @@ pub mod testing {
 }
 
 #[cfg(feature = "testing")]
-use testing::skipped;
+use testing::{skipped, stepped_ms};
 
 #[cfg(not(feature = "testing"))]
 const fn skipped() -> Duration {
     Duration::ZERO
+}
+
+#[cfg(not(feature = "testing"))]
+const fn stepped_ms() -> i64 {
+    0
 }
 
 fn millis(span: Duration) -> i64 {
@@ -129,10 +145,11 @@ impl Timestamp {
         reason = "this is the one place that reads the wall clock"
     )]
     pub fn local_now() -> Self {
-        match (SystemTime::now() + skipped()).duration_since(SystemTime::UNIX_EPOCH) {
-            Ok(since) => Self(millis(since)),
-            Err(before) => Self(-millis(before.duration())),
-        }
+        let wall = match (SystemTime::now() + skipped()).duration_since(SystemTime::UNIX_EPOCH) {
+            Ok(since) => millis(since),
+            Err(before) => -millis(before.duration()),
+        };
+        Self(wall.saturating_add(stepped_ms()))
     }
 
     pub fn millis(self) -> i64 {

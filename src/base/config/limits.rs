@@ -21,7 +21,7 @@ pub struct Limits {
     pub request_timeout_s: u64,
     /// How long a connection may be idle, in seconds.
     pub idle_s: u64,
-    /// The maximum number of open connections. Further ones wait in the listen backlog.
+    /// The maximum number of open connections. On further ones, only liveness and readiness probes are answered.
     pub connections: usize,
     /// The memory from which caches and the budget are sized, if that is less than the detected limit. 0 is unset.
     pub available_memory_bytes: usize,

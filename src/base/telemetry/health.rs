@@ -141,7 +141,7 @@ checks! {
     Quorum = "quorum", Critical, about Node by Status, impact Outage,
         "The other nodes may be serving: run `hearth cluster status` on one of them. Start the stopped nodes, or repair the network between them. Use `hearth recover` only after you have checked on their own machines that a majority is lost for good.";
     /// Too few voters store new entries, so nothing is committed. It names each node and its cause,
-    /// within 15 seconds even in an idle cluster.
+    /// within 15 seconds even in an idle cluster. Or a node's log or state machine has been stuck for 15 seconds.
     Progress = "progress", Critical, about Node by Status, impact Outage,
         "Repair the disk or the network of the named nodes. Restart a node that is stuck.";
     /// The state checksums of the nodes differ, or a node has stopped because it has committed entries that the leader lacks.
@@ -269,10 +269,15 @@ checks! {
     /// has no recorded owner.
     Webhooks = "webhooks", Warning, about Cluster by Leader, impact None,
         "Repair the receiver or the owner, and enable the webhook again. `hearth webhook list` shows its last error.";
-    /// A port for XMPP clients, browsers, components or other servers is at its connection limit,
-    /// or the node has run out of file descriptors.
-    Listeners = "listeners", Warning, about Node by EachNode, impact None,
-        "Raise the connection limit or the limit of open files, or add a node.";
+    /// A node's probes find that one of its ports has been at its connection limit for 4 seconds. The finding is
+    /// critical if the port is closed or does not answer within 10 seconds, or if the node has no file descriptor left.
+    /// It is a warning if the node is not allowed to connect to its own port.
+    Listeners = "listeners", Degraded, about Node by EachNode, impact None,
+        "If a port is full, find the client that holds the connections, raise the limit, or add a node. Without file descriptors, raise the limit on open files. If a port does not answer, check the node's address and that its firewall allows local connections, or restart the node.";
+    /// A write to a node's standard error has been waiting for 5 seconds, or the node has dropped log lines within the
+    /// last 15 seconds. It keeps serving.
+    Logging = "logging", Warning, about Node by EachNode, impact None,
+        "Repair whatever reads the node's standard error: the journal, the container's log driver, or the disk of the log file. `hearth cluster report` still has the node's recent warnings.";
     /// Messages have waited for an external component for more than a minute.
     Components = "components", Warning, about Cluster by Leader, impact None,
         "Start the component, and check its address and secret.";

@@ -9,6 +9,8 @@ use std::os::unix::fs::MetadataExt;
 use tracing::{Level, Metadata};
 use tracing_subscriber::fmt::MakeWriter;
 
+use super::output::{self, Stream};
+
 /// Whether this file descriptor goes to the journal (systemd.exec(5), `JOURNAL_STREAM`).
 fn is_journal_fd(descriptor: u8) -> bool {
     let journal = std::env::var("JOURNAL_STREAM").unwrap_or_default();
@@ -16,14 +18,15 @@ fn is_journal_fd(descriptor: u8) -> bool {
         .is_ok_and(|out| journal == format!("{}:{}", out.dev(), out.ino()))
 }
 
-/// Prints why the process is exiting to standard error.
+/// Prints why the process is exiting to standard error, and waits a limited time until it is written.
 pub fn print_failure(line: &str) {
     let priority = if is_journal_fd(2) {
         priority(Level::ERROR)
     } else {
         ""
     };
-    eprintln!("{priority}hearth: {line}");
+
+    output::write_last(format!("{priority}hearth: {line}\n"));
 }
 
 /// The levels of syslog(3).
@@ -49,12 +52,12 @@ impl ErrorOutput {
 }
 
 impl<'w> MakeWriter<'w> for ErrorOutput {
-    type Writer = PrefixedLine<io::Stderr>;
+    type Writer = PrefixedLine<Queued>;
 
     fn make_writer(&'w self) -> Self::Writer {
         PrefixedLine {
             priority: "",
-            inner: io::stderr(),
+            inner: Queued,
         }
     }
 
@@ -65,8 +68,22 @@ impl<'w> MakeWriter<'w> for ErrorOutput {
         };
         PrefixedLine {
             priority,
-            inner: io::stderr(),
+            inner: Queued,
         }
+    }
+}
+
+/// Standard error, behind the queue of [`output`].
+pub(super) struct Queued;
+
+impl Write for Queued {
+    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+        output::write(Stream::Stderr, line);
+        Ok(line.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
     }
 }
 

@@ -6,6 +6,7 @@ pub mod health;
 pub mod journal;
 mod legacy_targets;
 pub mod metrics;
+pub mod output;
 mod rate_limit;
 pub mod recent;
 mod request_ids;

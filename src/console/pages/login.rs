@@ -8,9 +8,10 @@ use std::sync::Arc;
 use actix_web::http::{StatusCode, header};
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
+use hearth_service::login_gate::{Attempt, Claim, LoginRequest, Throttled};
 use hearth_service::oidc::{SELF_SERVICE_PAGE, Settings};
 use hearth_service::properties::OIDC_REQUIRED_FOR_ADMINS;
-use hearth_service::{Caller, Operator, Service, ServiceError};
+use hearth_service::{Caller, Service, ServiceError};
 use hearth_state::Refusal;
 use maud::{Markup, html};
 
@@ -191,42 +192,39 @@ pub(super) fn safe_redirect_path(to: &str) -> &str {
 impl Console {
     /// Checks the name and password, and returns the token of the new login.
     async fn log_in(&self, form: &Fields, client: &Client) -> Result<String, PageError> {
-        let name = names::username(&self.service.local(), form.get("name"));
-        let name = name.as_str();
+        let state = match self.service.read().await {
+            Ok(state) => state,
+            Err(_) => self.service.local(),
+        };
 
-        // The password of a throttled client is not checked.
-        let throttle = &self.service.login_throttle;
-        let verified = match throttle.retry_after(client.address, Some(name)) {
-            Some(_) => None,
-            None => {
-                self.verify_operator(name, form.get("password"), client)
-                    .await?
-            }
-        };
-        let Some((operator, caller)) = verified else {
-            return Err(self.refuse_login(name, client).await);
-        };
+        let name = names::username(&state, form.get("name"));
+        let request = LoginRequest::new(Claim::user(&name), client.address, VIA);
+        let entered = self.service.login_gate.enter(&state, request).await;
+        let mut attempt = entered.map_err(throttled_error)?;
 
         let auth = &self.service.auth;
+        let verified = auth.verify_operator(&state, &mut attempt, form.get("password"));
+        let Some(operator) = verified.await? else {
+            return Err(self.refuse_login(attempt).await);
+        };
+
+        // The caller carries the credentials that were checked. A change of the password ends all logins, and
+        // this way also refuses one that is still on its way to the log.
+        let caller = auth.authenticated(Caller::operator(&operator, client.address, VIA), &state);
         match auth.begin_login(&caller, operator.name.clone()).await {
             // Without a quorum the login cannot be replicated, so it is read-only and local.
             Err(ServiceError::Unavailable(_)) => Ok(self.begin_local_login(operator.name)?),
             Err(ServiceError::Refused(Refusal::CredentialsRevoked)) => {
-                Err(self.refuse_login(name, client).await)
+                Err(self.refuse_login(attempt).await)
             }
             begun => Ok(begun?),
         }
     }
 
     /// Counts a failed login, and returns the error to show.
-    async fn refuse_login(&self, name: &str, client: &Client) -> PageError {
-        let throttle = &self.service.login_throttle;
-        if let Some(seconds) = throttle
-            .record_failure(client.address, Some(name), VIA)
-            .await
-        {
-            let text = format!("Too many failed logins. Try again in {seconds} s.");
-            return PageError::new(StatusCode::TOO_MANY_REQUESTS, text);
+    async fn refuse_login(&self, attempt: Attempt<'_>) -> PageError {
+        if let Some(throttled) = attempt.fail().await {
+            return throttled_error(throttled);
         }
 
         let text = match OIDC_REQUIRED_FOR_ADMINS.get(&self.service.local()) {
@@ -235,30 +233,11 @@ impl Console {
         };
         PageError::new(StatusCode::UNAUTHORIZED, text)
     }
+}
 
-    /// The caller carries the credentials that were checked. A change of the password ends all logins, and
-    /// this way also refuses one that is still on its way to the log.
-    async fn verify_operator(
-        &self,
-        name: &str,
-        password: &str,
-        client: &Client,
-    ) -> Result<Option<(Operator, Caller)>, PageError> {
-        let state = match self.service.read().await {
-            Ok(state) => state,
-            Err(_) => self.service.local(),
-        };
-
-        let auth = &self.service.auth;
-        let operator = auth
-            .verify_operator(&state, (name, password), client.address)
-            .await?;
-
-        Ok(operator.map(|operator| {
-            let caller = Caller::operator(&operator, client.address, VIA);
-            (operator, auth.authenticated(caller, &state))
-        }))
-    }
+fn throttled_error(Throttled { retry_after }: Throttled) -> PageError {
+    let text = format!("Too many failed logins. Try again in {retry_after} s.");
+    PageError::new(StatusCode::TOO_MANY_REQUESTS, text)
 }
 
 /// Logs out on all nodes.

@@ -187,8 +187,8 @@ pub(crate) async fn read_form(
     // Audited as a failed login. If the cluster is unavailable, only the warning above remains.
     let _ = call
         .service()
-        .login_throttle
-        .audit_failed_login(&name, call.viewer.address, VIA, 0)
+        .login_gate
+        .audit_failed_login(&call.viewer.operator.name, call.viewer.address, VIA)
         .await;
     let text = "Nothing was changed: this form comes from another site or from an earlier session. Go back, reload the page and try again.";
     Err(error_page(StatusCode::FORBIDDEN, text))

@@ -24,6 +24,7 @@ use futures_util::future::LocalBoxFuture;
 use hearth_base::telemetry::trace::{self, Phase};
 use hearth_http::reading::BodyError;
 use hearth_http::{HttpService, HttpSpan};
+use hearth_service::login_gate::{Claim, LoginRequest, Throttled};
 use hearth_service::properties::USER_SERVICE_ENABLED;
 use hearth_service::{Caller, SECRET_HOLDER, Service};
 use hearth_state::State;
@@ -157,17 +158,19 @@ impl UserService {
         secret: &str,
     ) -> Result<Arc<State>, Reply> {
         let _authentication = trace::phase(Phase::Authentication);
-        if !self.service.auth.verify_secret(local, secret) {
-            let throttle = &self.service.login_throttle;
-            return Err(match throttle.record_failure(address, None, VIA).await {
-                Some(seconds) => Reply::throttled(seconds),
-                None => Code::NotAuthorised.into(),
-            });
+        let throttled = |throttled: Throttled| Reply::throttled(throttled.retry_after);
+        let auth = &self.service.auth;
+
+        let request = LoginRequest::new(Claim::SHARED_SECRET, address, VIA).with_api_credentials(secret);
+        let entered = self.service.login_gate.enter(local, request).await;
+        let mut attempt = entered.map_err(throttled)?;
+        if !auth.verify_secret(local, &mut attempt, secret) {
+            return Err(attempt.fail().await.map_or(Code::NotAuthorised.into(), throttled));
         }
 
         // This node may not have applied a change of the secret yet.
         let current = self.service.read().await?;
-        if !self.service.auth.verify_secret(&current, secret)
+        if !auth.verify_secret(&current, &mut attempt, secret)
             || !allows_address(&self.service, &current, address)
         {
             return Err(Code::NotAuthorised.into());

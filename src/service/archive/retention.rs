@@ -347,5 +347,7 @@ fn find_expired(
     for segment in &mut backfilled {
         segment.ids.end = timeline.end_before(segment, cutoff)?;
     }
-    Ok((timeline.end_before(&regular, cutoff)?, backfilled))
+
+    let end = timeline.end_of_expired(&regular, cutoff, Timestamp::now())?;
+    Ok((end, backfilled))
 }

@@ -56,6 +56,32 @@ impl Timeline<'_> {
         Ok(segment.ids.start)
     }
 
+    /// The end of the messages that are older than `cutoff` at `now`.
+    ///
+    /// Where the timestamps go back, either the earlier clock was ahead or the later one behind. Only a date in the
+    /// future proves the first, so any other that is recent keeps its message, and those after it.
+    pub(crate) fn end_of_expired(
+        &self,
+        segment: &Segment,
+        cutoff: Timestamp,
+        now: Timestamp,
+    ) -> io::Result<u64> {
+        let end = self.end_before(segment, cutoff)?;
+
+        for mut run in self.runs(segment) {
+            let first_recent = self.bisect(&run, cutoff)?;
+            if first_recent >= end {
+                break;
+            }
+
+            run.ids.start = first_recent;
+            if self.pop_first(&mut run)?.is_some_and(|(_, first)| first.at <= now) {
+                return Ok(first_recent);
+            }
+        }
+        Ok(end)
+    }
+
     /// The parts of a segment within which timestamps never decrease.
     fn runs(&self, segment: &Segment) -> Vec<Segment> {
         if segment.is_backfill {

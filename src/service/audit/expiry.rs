@@ -1,5 +1,7 @@
 //! Audit log retention: expires old entries if a system property sets a retention period.
 
+use std::ops::RangeInclusive;
+
 use hearth_base::clock::{DAY_MS, Timestamp};
 use hearth_state::audit::{Audit, Command as Audited, Link};
 use hearth_state::{Command, Item, Precondition, Tags};
@@ -27,7 +29,7 @@ impl AuditManager {
         let before = at.0.saturating_sub(days.saturating_mul(DAY_MS));
         let table = self.backend.tables.clone();
         let audit = state.audit.clone();
-        let find = move || last_before(&*table, &audit, before);
+        let find = move || last_before(&*table, &audit, before, Timestamp::now());
         let found = tokio::task::spawn_blocking(find).await;
         let found = found.map_err(ServiceError::internal)?;
         let Some(upto) = found.map_err(ServiceError::internal)? else {
@@ -59,10 +61,16 @@ fn last_before(
     table: &dyn TableReader,
     audit: &Audit,
     before: i64,
+    now: Timestamp,
 ) -> Result<Option<Link>, AuditError> {
     let ids = audit.first()..audit.last() + 1;
     let last = newest(table, ids, Some(before.saturating_sub(MAX_CLOCK_SKEW_MS)))?;
     let last = last.min(audit.last().saturating_sub(1));
+
+    // The search takes the dates to be in order. An entry from a clock that was behind would make all earlier ones look old.
+    let recent = Timestamp(before.saturating_add(1))..=now;
+    let first_recent = first_dated(table, audit.first()..=last, &recent)?;
+    let last = first_recent.map_or(last, |id| id.saturating_sub(1));
 
     // Neither it nor the next entry can be a lost one.
     let kept = table.lost(Keyspace::Audit).gaps(audit.first()..last + 2);
@@ -87,6 +95,28 @@ fn last_before(
     }
 }
 
+/// The lowest of these ids whose entry has a date in the period.
+fn first_dated(
+    table: &dyn TableReader,
+    ids: RangeInclusive<u64>,
+    period: &RangeInclusive<Timestamp>,
+) -> Result<Option<u64>, AuditError> {
+    let mut first = None;
+    let mut newest = *ids.end();
+
+    while newest >= *ids.start() {
+        let entries = chunk(table, *ids.start(), newest)?;
+        let Some(oldest) = entries.last() else {
+            break;
+        };
+
+        let found = entries.iter().rfind(|entry| period.contains(&entry.at));
+        first = found.map(|entry| entry.id).or(first);
+        newest = oldest.id.saturating_sub(1);
+    }
+    Ok(first)
+}
+
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
@@ -101,8 +131,8 @@ mod tests {
     #[test]
     fn the_hash_chain_is_verifiable_after_expiry() {
         let (mut book, mut audit) = sample_log(1500);
-        assert_eq!(last_before(&book, &audit, 999).unwrap(), None);
-        let upto = last_before(&book, &audit, 700_000).unwrap().unwrap();
+        assert_eq!(last_before(&book, &audit, 999, Timestamp::now()).unwrap(), None);
+        let upto = last_before(&book, &audit, 700_000, Timestamp::now()).unwrap().unwrap();
         assert_eq!(upto.id, 700);
         let cx = Context {
             id_offset: 0,
@@ -116,7 +146,7 @@ mod tests {
         assert_eq!(verify(&book, &audit).unwrap(), 800);
         book.0.retain(|id, _| *id > 700);
         assert_eq!(verify(&book, &audit).unwrap(), 800);
-        let all = last_before(&book, &audit, i64::MAX).unwrap().unwrap();
+        let all = last_before(&book, &audit, i64::MAX, Timestamp::now()).unwrap().unwrap();
         assert_eq!(all.id, 1499);
         book.0.remove(&701);
         assert!(verify(&book, &audit).is_err());

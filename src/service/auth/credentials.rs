@@ -24,6 +24,8 @@ use ring::hmac;
 
 use super::AuthManager;
 use crate::caller::AuthSnapshot;
+use crate::ldap::Verdict;
+use crate::login_gate::Attempt;
 use crate::properties::{API_ALLOWED_IPS, API_ENABLED, API_SECRET};
 use crate::{Caller, Operator, ServiceError, oidc_settings};
 
@@ -113,14 +115,6 @@ impl CredentialCache {
     }
 }
 
-/// The account that a login names.
-struct Login<'s> {
-    name: Localpart,
-    user: &'s User,
-    /// `None` if the password gives no administrative access.
-    operator: Option<Operator>,
-}
-
 impl AuthManager {
     /// The operator with this name, if the account is not locked and has administrative access from
     /// this address.
@@ -131,35 +125,34 @@ impl AuthManager {
         is_valid.then_some(operator)
     }
 
-    fn login<'s>(&self, state: &'s State, name: &str, from: IpAddr) -> Option<Login<'s>> {
-        let name = Localpart::parse(name).ok()?;
-        let user = state.users.get(&name)?;
+    /// The account that a login claims, if its password gives administrative access.
+    fn claimed_operator<'s>(
+        &self,
+        state: &'s State,
+        attempt: &Attempt<'_>,
+    ) -> Option<(Operator, &'s User)> {
+        let name = attempt.username()?;
+        let user = state.users.get(name)?;
+        let operator = self.operator(state, name, attempt.address())?;
 
-        // Where single sign-on is required, the password gives no administrative access.
-        let operator = self
-            .operator(state, &name, from)
-            .filter(|_| !oidc_settings::Settings::is_required_for(state, &name));
-        Some(Login {
-            name,
-            user,
-            operator,
-        })
+        let needs_sso = oidc_settings::Settings::is_required_for(state, name);
+        (!needs_sso).then_some((operator, &**user))
     }
 
     /// Authenticates an operator against the cache of recently verified passwords.
     pub fn cached_operator(
         &self,
         state: &State,
-        (name, password): (&str, &str),
-        from: IpAddr,
+        attempt: &mut Attempt<'_>,
+        password: &str,
     ) -> Option<Operator> {
-        let login = self.login(state, name, from)?;
-        let digest = self.credentials.digest(&login.name, password)?;
-        let is_cached = self.credentials.is_cached(&digest, login.user);
-        login.operator.filter(|_| is_cached)
+        let (operator, user) = self.claimed_operator(state, attempt)?;
+        let digest = self.credentials.digest(&operator.name, password)?;
+        let is_cached = attempt.compare(state, || self.credentials.is_cached(&digest, user));
+        is_cached.then_some(operator)
     }
 
-    /// Authenticates an operator by name and password.
+    /// Authenticates an operator by password.
     ///
     /// An unknown name takes just as long, so that timing does not reveal which accounts exist.
     ///
@@ -168,24 +161,20 @@ impl AuthManager {
     pub async fn verify_operator(
         &self,
         state: &State,
-        (name, password): (&str, &str),
-        from: IpAddr,
+        attempt: &mut Attempt<'_>,
+        password: &str,
     ) -> Result<Option<Operator>, ServiceError> {
-        let login = self.login(state, name, from);
-        let name = login.as_ref().map_or(name, |login| login.name.as_str());
-        let is_correct = self
-            .verify_password(state, name, Secret::new(password))
+        let claimed = self.claimed_operator(state, attempt);
+        let verdict = self
+            .verify_password(state, attempt, Secret::new(password))
             .await?;
-        let Some(login) = login.filter(|_| is_correct) else {
+        let Some((operator, user)) = claimed.filter(|_| verdict == Verdict::Accepted) else {
             return Ok(None);
         };
 
-        let Some(operator) = login.operator else {
-            return Ok(None);
-        };
-
+        attempt.accept(state);
         if let Some(digest) = self.credentials.digest(&operator.name, password) {
-            self.credentials.insert(digest, login.user);
+            self.credentials.insert(digest, user);
         }
         Ok(Some(operator))
     }
@@ -202,9 +191,11 @@ impl AuthManager {
     }
 
     /// Whether this is the shared secret. An empty string never matches.
-    pub fn verify_secret(&self, state: &State, offered: &str) -> bool {
-        let secret = API_SECRET.get(state);
-        secret.is_some_and(|secret| Secret::new(secret).matches(offered))
+    pub fn verify_secret(&self, state: &State, attempt: &mut Attempt<'_>, offered: &str) -> bool {
+        attempt.compare_shared_secret(state, || {
+            let secret = API_SECRET.get(state);
+            secret.is_some_and(|secret| Secret::new(secret).matches(offered))
+        })
     }
 
     /// The caller, with the parts of `state` that made its credentials valid.

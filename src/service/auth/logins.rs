@@ -3,6 +3,7 @@
 //! Every XMPP login does a linearizable read, so an account, password or lockout that another node
 //! has just acknowledged applies here too.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,6 +18,7 @@ use tokio::time::timeout;
 use super::{AuthManager, LoginProof, ProvedSecret};
 use crate::backend::Request;
 use crate::ldap::Verdict;
+use crate::login_gate::{Attempt, Claim, LoginRequest, Throttled};
 use crate::properties::{CHANNEL_BINDING, SCRAM_SHA_256_ALWAYS};
 use crate::{ServiceError, login_tokens};
 
@@ -195,23 +197,49 @@ impl AuthManager {
         own.or_else(|| state.users.pick(&seed()))
     }
 
-    /// Verifies the password of an XMPP client. It takes just as long if there is no such account.
+    /// Verifies the password of an XMPP client, and counts a failure. It takes just as long if there is no such
+    /// account. A login token is accepted from a throttled client too.
     ///
     /// # Errors
     /// [`ServiceError::Overloaded`], or the cluster is unavailable.
     pub async fn verify_user(
         &self,
-        name: &str,
-        password: Secret,
-    ) -> Result<PasswordCheck, ServiceError> {
+        (name, password): (&str, Secret),
+        address: IpAddr,
+        via: &'static str,
+    ) -> Result<Result<PasswordCheck, Throttled>, ServiceError> {
         let state = self.backend.read().await?;
         let user = Localpart::parse(name).ok();
-        let login_token = user.and_then(|user| login_tokens::find(&state, &user, &password));
-        let mut verdict = match login_token {
-            Some(_) => Verdict::Accepted,
-            None => self.check_password(&state, name, password).await?,
+        let login_token = user.as_ref().and_then(|user| login_tokens::find(&state, user, &password));
+        if let Some(id) = login_token {
+            let secret = ProvedSecret::LoginToken(id);
+            return Ok(Ok(self.conclude(&state, name, Verdict::Accepted, secret)));
+        }
+
+        let request = LoginRequest::new(Claim::user(name), address, via);
+        let mut attempt = match self.login_gate.enter(&state, request).await {
+            Ok(attempt) => attempt,
+            Err(throttled) => return Ok(Err(throttled)),
         };
 
+        let verdict = self.verify_password(&state, &mut attempt, password).await?;
+        let check = self.conclude(&state, name, verdict, ProvedSecret::Password);
+        match check.verdict {
+            Verdict::Accepted => self.accept_proof(&mut attempt, &check.proof),
+            Verdict::Rejected => _ = attempt.fail().await,
+            Verdict::PasswordExpired | Verdict::AccountDisabled => {}
+        }
+        Ok(Ok(check))
+    }
+
+    /// Adds the account to a verdict that was reached in `state`.
+    fn conclude(
+        &self,
+        state: &State,
+        name: &str,
+        mut verdict: Verdict,
+        secret: ProvedSecret,
+    ) -> PasswordCheck {
         // The login of a directory user can create the account or sync its entry, so only a later
         // state has the account that the directory has accepted.
         let checked = state.users.get(name);
@@ -225,23 +253,37 @@ impl AuthManager {
             verdict = Verdict::Rejected;
         }
 
-        let secret = ProvedSecret::password_or(login_token);
         let proof = LoginProof { account, secret };
-        Ok(PasswordCheck { verdict, proof })
+        PasswordCheck { verdict, proof }
     }
 
-    /// Verifies a password against this state. An account that has only a weak hash gets a hash
-    /// upgrade, since its password is known at this point.
+    /// Tells the gate of an XMPP login, if that has proved the password which the account still has. The holder of a
+    /// token must not become exempt, and then guess the password.
+    pub fn accept_proof(&self, attempt: &mut Attempt<'_>, proof: &LoginProof) {
+        let state = self.backend.local();
+        let is_current = |name| proof.check(&state, name).is_ok();
+        if matches!(proof.secret, ProvedSecret::Password) && attempt.username().is_some_and(is_current) {
+            attempt.accept(&state);
+        }
+    }
+
+    /// Verifies the password of the claimed account against this state. An account that has only a weak hash gets a
+    /// hash upgrade, since its password is known at this point.
     ///
     /// # Errors
     /// [`ServiceError::Overloaded`]
-    pub(crate) async fn verify_password(
+    pub(super) async fn verify_password(
         &self,
         state: &State,
-        name: &str,
+        attempt: &mut Attempt<'_>,
         password: Secret,
-    ) -> Result<bool, ServiceError> {
-        Ok(self.check_password(state, name, password).await? == Verdict::Accepted)
+    ) -> Result<Verdict, ServiceError> {
+        // An invalid name is checked against a decoy like any other unknown name.
+        let name = attempt.username().cloned();
+        let check = self.check_password(state, name.as_deref().unwrap_or_default(), password);
+        attempt
+            .compare_slowly(check, |verdict| *verdict == Verdict::Rejected)
+            .await
     }
 
     async fn check_password(

@@ -22,12 +22,14 @@ use self::credentials::CredentialCache;
 pub use self::logins::{PasswordCheck, ScramCredentials};
 pub use self::proof::{LoginProof, ProvedSecret};
 use crate::ldap::LdapManager;
+use crate::login_gate::LoginGate;
 use crate::{Backend, ServiceError};
 
 /// Authenticates users and administrators, and manages their permissions and lockouts.
 pub struct AuthManager {
     backend: Arc<Backend>,
     ldap: Arc<LdapManager>,
+    login_gate: Arc<LoginGate>,
     credentials: CredentialCache,
 }
 
@@ -35,10 +37,12 @@ impl AuthManager {
     pub(crate) fn new(
         backend: &Arc<Backend>,
         ldap: &Arc<LdapManager>,
+        login_gate: &Arc<LoginGate>,
     ) -> Result<Arc<Self>, ServiceError> {
         Ok(Arc::new(Self {
             backend: Arc::clone(backend),
             ldap: Arc::clone(ldap),
+            login_gate: Arc::clone(login_gate),
             credentials: CredentialCache::new(&backend.config.hashing)
                 .map_err(ServiceError::internal)?,
         }))

@@ -18,6 +18,7 @@ use super::logins::find;
 use super::settings::{Settings, ignored_property_warnings};
 use super::warnings::Warnings;
 use super::{host_port, user_entry};
+use crate::login_gate::{Claim, LoginRequest, Throttled};
 use crate::{Caller, ServiceError};
 
 /// How many users and groups are listed as examples. All are read, because a server's size limit
@@ -204,12 +205,16 @@ impl LdapManager {
         const STEP: &str = "login";
         let escaped = Localpart::parse(name).is_err().then(|| escape_node(name));
         let name = escaped.as_deref().unwrap_or(name);
-        if let Some(seconds) = self.login_throttle.retry_after(caller.address, Some(name)) {
-            return check.bad(
-                STEP,
-                format!("too many failed logins; retry in {seconds} seconds"),
-            );
-        }
+        let state = self.backend.local();
+        let request = LoginRequest::new(Claim::user(name), caller.address, VIA);
+        let mut attempt = match self.login_gate.enter(&state, request).await {
+            Ok(attempt) => attempt,
+            Err(Throttled { retry_after }) => {
+                let says = format!("too many failed logins; retry in {retry_after} seconds");
+                return check.bad(STEP, says);
+            }
+        };
+
         let found = match Localpart::parse(name) {
             Ok(name) => find(connection, settings, &name).await,
             Err(_) => Ok(None),
@@ -227,7 +232,6 @@ impl LdapManager {
             Err(error) => return check.bad(STEP, error.to_string()),
         };
         let dn = &found.user.entry.dn;
-        let state = self.backend.local();
         let account = state.users.get(&found.user.username);
         let account = account.and_then(|user| user.entry.as_ref());
         if account.is_some_and(|account| account.is_different_user(&found.user.entry)) {
@@ -242,7 +246,9 @@ impl LdapManager {
             );
             return check.bad(STEP, says);
         }
-        match bind(connection, dn, password).await {
+        let bound = attempt.compare_slowly(bind(connection, dn, password), |denial| {
+ denial.as_ref().is_some_and(|denial| denial.verdict == Verdict::Rejected) });
+        match bound.await {
             Ok(None) if found.user.entry.disabled => {
                 check.bad(
                     STEP,
@@ -252,9 +258,7 @@ impl LdapManager {
             Ok(None) => check.good(STEP, format!("{name} can log in, as {dn}")),
             Ok(Some(denial)) => {
                 if denial.verdict == Verdict::Rejected {
-                    self.login_throttle
-                        .record_failure(caller.address, Some(name), VIA)
-                        .await;
+                    attempt.fail().await;
                 }
                 check.bad(
                     STEP,

@@ -149,7 +149,7 @@ impl LdapManager {
         let verdict = match self.try_servers(&settings, name, entry, password).await {
             Err(error) => return Ok(Err(error)),
             Ok(Attempt::BindFailed(error)) => {
-                let server = format!("bind of {name}");
+                let server = format!("bind of {}", entry.map_or("a new user", |_| name.as_str()));
                 return Ok(Err(DirectoryError::Server { server, error }));
             }
             // A directory user whose entry is gone must not fall back to the local check, which
@@ -253,7 +253,8 @@ impl LdapManager {
             Ok(None) if found.user.entry.disabled => Ok(Attempt::Denied(Verdict::AccountDisabled)),
             Ok(None) => Ok(Attempt::Accepted(Box::new(found), connection.peer)),
             Ok(Some(denial)) => {
-                tracing::info!(user = %name, reason = %denial.reason, "the directory refused a login");
+                let user = entry.map(|_| name.as_str());
+                tracing::info!(user, reason = %denial.reason, "the directory refused a login");
                 Ok(Attempt::Denied(denial.verdict))
             }
             Err(LdapError::Refused(outcome)) if !outcome.is_outage() => {

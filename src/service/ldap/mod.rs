@@ -61,7 +61,7 @@ use tokio::sync::Semaphore;
 use super::ServiceError;
 use crate::Backend;
 use crate::groups::GroupManager;
-use crate::login_throttle::LoginThrottle;
+use crate::login_gate::LoginGate;
 use crate::profiles::ProfileManager;
 use crate::users::UserManager;
 
@@ -208,7 +208,7 @@ fn host_port(server: &Server) -> String {
 /// Syncs users and groups from an LDAP directory, and verifies their passwords there.
 pub struct LdapManager {
     backend: Arc<Backend>,
-    login_throttle: Arc<LoginThrottle>,
+    login_gate: Arc<LoginGate>,
     groups: Arc<GroupManager>,
     profiles: Arc<ProfileManager>,
     users: Arc<UserManager>,
@@ -218,14 +218,14 @@ pub struct LdapManager {
 impl LdapManager {
     pub(crate) fn new(
         backend: &Arc<Backend>,
-        login_throttle: &Arc<LoginThrottle>,
+        login_gate: &Arc<LoginGate>,
         groups: &Arc<GroupManager>,
         profiles: &Arc<ProfileManager>,
         users: &Arc<UserManager>,
     ) -> Arc<Self> {
         Arc::new(Self {
             backend: Arc::clone(backend),
-            login_throttle: Arc::clone(login_throttle),
+            login_gate: Arc::clone(login_gate),
             groups: Arc::clone(groups),
             profiles: Arc::clone(profiles),
             users: Arc::clone(users),

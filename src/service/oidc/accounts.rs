@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use data_encoding::BASE64URL_NOPAD;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::Localpart;
-use hearth_state::identities::{Command as Change, Identity};
+use hearth_state::identities::Command as Change;
 use hearth_state::{Command, State};
 
 use super::jwt::{Claims, quoted};
@@ -55,13 +55,12 @@ impl SelfService {
 /// The account that an identity without a binding names in its username claim.
 pub(super) fn account_to_bind(
     settings: &Settings,
-    identity: &Identity,
     claims: &Claims,
 ) -> Result<Localpart, LoginError> {
     let claim = &settings.username_claim;
     let Some(value) = claims.text(claim) else {
         let reason = format!("the provider did not send the claim {claim}");
-        return Err(LoginError::refused_user(&identity.subject, reason));
+        return Err(LoginError::refused(reason));
     };
 
     if claim == "email" && !claims.is_true("email_verified") {
@@ -123,10 +122,6 @@ mod tests {
             ("oidc.usernameClaim", "email"),
             ("oidc.usernameSuffix", "@example.org"),
         ]);
-        let identity = Identity {
-            issuer: "https://id.example.org".into(),
-            subject: "1".into(),
-        };
         for (verified, expected) in [
             (json!(true), Some("ann")),
             (json!("true"), Some("ann")),
@@ -136,7 +131,7 @@ mod tests {
         ] {
             let claims = json!({"email": "ann@example.org", "email_verified": verified});
             let claims = Claims::parse(claims.to_string().as_bytes()).unwrap();
-            let account = account_to_bind(&settings, &identity, &claims).ok();
+            let account = account_to_bind(&settings, &claims).ok();
             assert_eq!(account.as_deref(), expected, "{verified}");
         }
     }

@@ -17,6 +17,7 @@ use super::{OidcManager, SELF_SERVICE_PAGE, SelfService, VerifyError};
 use crate::auth::console_logins::{hash, new_token};
 use crate::backend::Request;
 use crate::oidc_settings::Settings;
+use crate::login_gate::{Claim, LoginRequest};
 use crate::{AuditText, Caller, ServiceError};
 
 /// The start of a login.
@@ -61,7 +62,7 @@ pub enum LoginError {
     Throttled(u32),
     #[error("{reason}")]
     Refused {
-        /// Who the provider says that the user is, once that is verified.
+        /// The username that the provider has vouched for. The reason is logged only if this account exists.
         name: Option<String>,
         reason: String,
     },
@@ -73,7 +74,7 @@ pub enum LoginError {
 }
 
 impl LoginError {
-    fn refused(reason: impl Into<String>) -> Self {
+    pub(super) fn refused(reason: impl Into<String>) -> Self {
         Self::Refused {
             name: None,
             reason: reason.into(),
@@ -141,16 +142,15 @@ impl OidcManager {
         callback: &Callback<'_>,
         from: IpAddr,
     ) -> Result<Completed, LoginError> {
-        if let Some(seconds) = self.login_throttle.retry_after(from, None) {
-            return Err(LoginError::Throttled(seconds));
-        }
+        let gate = &self.login_gate;
+        let request = |claim| LoginRequest::new(claim, from, VIA);
+        let entered = gate.enter(&self.backend.local(), request(Claim::Nobody)).await;
+        let _attempt = entered.map_err(|throttled| LoginError::Throttled(throttled.retry_after))?;
 
         let result = self.sign_in(callback, from).await;
         if let Err(LoginError::Refused { name, reason }) = &result {
-            let throttle = &self.login_throttle;
-            throttle
-                .record_refusal(from, name.as_deref(), VIA, reason)
-                .await;
+            let claim = name.as_deref().map_or(Claim::Nobody, Claim::user);
+            gate.record_refusal(request(claim), Some(reason)).await;
         }
         result.inspect_err(log_provider_error)
     }
@@ -174,7 +174,7 @@ impl OidcManager {
         // The username claim counts only at the first login, because names change and are reused.
         let (username, may_bind) = match state.identities.user(&identity) {
             Some(username) => (username.clone(), false),
-            None => (account_to_bind(&settings, &identity, &claims)?, true),
+            None => (account_to_bind(&settings, &claims)?, true),
         };
         if settings.is_excluded(&username) {
             let reason = format!("the account {username} can log in only with its password");
@@ -262,7 +262,7 @@ impl OidcManager {
                 "the ID token lacks the claim {name} with the value {}",
                 quoted(value)
             );
-            return Err(LoginError::refused_user(&identity.subject, reason));
+            return Err(LoginError::refused(reason));
         }
 
         // Some providers keep profile claims out of the ID token (OpenID Connect Core §5.4).

@@ -41,7 +41,7 @@ pub use self::login::{Callback, Completed, LoginError, Redirect, SignedIn};
 use self::provider::Client;
 use crate::Backend;
 use crate::auth::AuthManager;
-use crate::login_throttle::LoginThrottle;
+use crate::login_gate::LoginGate;
 pub use crate::oidc_settings::{CALLBACK_PAGE, LOGIN_PAGE, Settings};
 
 /// The console page on which users manage their own app passwords.
@@ -53,7 +53,7 @@ const HEALTH_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 pub struct OidcManager {
     backend: Arc<Backend>,
     auth: Arc<AuthManager>,
-    login_throttle: Arc<LoginThrottle>,
+    login_gate: Arc<LoginGate>,
     client: Client,
     providers: ProviderCache,
 }
@@ -72,13 +72,13 @@ impl OidcManager {
     pub(crate) fn new(
         backend: &Arc<Backend>,
         auth: &Arc<AuthManager>,
-        login_throttle: &Arc<LoginThrottle>,
+        login_gate: &Arc<LoginGate>,
     ) -> Arc<Self> {
         let client = Client::new(backend.config.oidc.ca.clone());
         Arc::new(Self {
             backend: Arc::clone(backend),
             auth: Arc::clone(auth),
-            login_throttle: Arc::clone(login_throttle),
+            login_gate: Arc::clone(login_gate),
             providers: ProviderCache::new(client.clone()),
             client,
         })

@@ -12,7 +12,7 @@ use crate::users::User;
 use crate::{Authority, Lookup, ReadSet, Refusal};
 
 /// Identifies what a caller has authenticated with. The [`Authority`] says whose it is.
-#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Credential([u8; 16]);
 
 impl std::fmt::Debug for Credential {

@@ -12,7 +12,7 @@ use uuid::Uuid;
 
 use crate::CollectionId::{
     self, Audit, Blocks, Changes, Cleanups, CommunicationRules, Components, Devices, Federation,
-    Files, Groups, Identities, Jobs, Keys, Lockouts, LoginTokens, Logins, Messages, Nodes, Private,
+    Files, Groups, Identities, Jobs, Keys, KnownNetworks, Lockouts, LoginTokens, Logins, Messages, Nodes, Private,
     Properties, PubSub, Rooms, Rosters, Services, Sessions, SharedBookmarks, Undeletions, Users,
     Vcards, Webhooks,
 };
@@ -24,6 +24,7 @@ use crate::federation::Outbound;
 use crate::groups::{self, PresumedGroup};
 use crate::issuer::KeyId;
 use crate::jobs::Progress;
+use crate::known_networks::Principal;
 use crate::logins::TokenHash;
 use crate::messages::{Message, MessageLocation};
 use crate::nodes::ArchiveLimits;
@@ -58,6 +59,12 @@ pub enum Effect {
     UserLocked(Localpart),
     UserUnlocked(Localpart),
     PasswordChanged(Localpart),
+    /// An account was unlocked, or its password was set to the one that it has. From format 7 on.
+    ThrottleLifted(Localpart),
+    /// The shared secret or that of a component has changed. From format 7 on.
+    SecretChanged(Principal),
+    /// From format 7 on.
+    ComponentDeleted(Domain),
     /// The list of administrators has changed.
     AdminsChanged {
         before: Vec<BareJid>,
@@ -383,6 +390,7 @@ impl Effect {
                 SharedBookmarks,
                 Audit,
                 Undeletions,
+                KnownNetworks,
             ],
             Self::Undeleted(_) => &[
                 Users,
@@ -419,7 +427,8 @@ impl Effect {
             Self::PermissionsGranted { .. } => &[Keys],
             Self::UserLoggedOut(_) => &[Sessions, Logins, Identities],
             Self::DirectoryLockChanged { .. } => &[Lockouts],
-            Self::PasswordChanged(_) => &[Logins, Devices, LoginTokens, Identities, Messages],
+            Self::PasswordChanged(_) => &[Logins, Devices, LoginTokens, Identities, Messages, KnownNetworks],
+            Self::ThrottleLifted(_) | Self::SecretChanged(_) | Self::ComponentDeleted(_) => &[KnownNetworks],
             Self::AdminAppointed(_) => &[LoginTokens],
             Self::DelegationRevoked(_) => &[Logins, Keys],
             Self::AdminsChanged { .. } => &[Users, Logins, Keys, LoginTokens],
@@ -466,7 +475,7 @@ impl Effect {
             ],
             Self::MaxAgeChanged(_) => &[Nodes],
             Self::FormatRaised { .. } => &[
-                Properties, Changes, Users, Webhooks, Jobs, Rooms, Audit, Keys,
+                Properties, Changes, Users, Webhooks, Jobs, Rooms, Audit, Keys, KnownNetworks,
             ],
             Self::Rewound(_) => &[Audit, Messages, CommunicationRules],
             Self::ServiceNeeded { .. } => &[Services],

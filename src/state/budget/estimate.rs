@@ -65,6 +65,7 @@ fn amplification(proposal: &Proposal, size: usize, state: &State) -> Cost {
             | communication_rules::Command::RemovePresumed((_, users)),
         ) => Cost::work(users.len()),
         Command::Audit(audit::Command::ExtendReceipt(digests)) => Cost::work(digests.len()),
+        Command::KnownNetworks(crate::known_networks::Command::Record(batch)) => Cost::work(5 * batch.logins.len()),
         // These change one record, or a list that has a small fixed limit.
         Command::Vcards(vcards::Command::Set { .. } | vcards::Command::Delete(_))
         | Command::Private(private::Command::Set { .. })

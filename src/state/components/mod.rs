@@ -23,6 +23,7 @@ use uuid::Uuid;
 use super::directed_presence::{Directed, DirectedPresence};
 use super::encoding::{self, DecodeError};
 use super::federation::{Item, Outbound};
+use super::known_networks::Principal;
 use super::{
     Collection, Context, Effect, Event, Exceeded, Lookup, LookupResult, Output, ReadSet, Records,
     Refusal, Reply, State,
@@ -330,9 +331,15 @@ impl Collection for Components {
             Command::Create(new) => self.create(cx, new),
             Command::SetSecret(Credentials { domain, secret }) => {
                 let component = self.edit(&domain)?;
-                component.connection.take_if(|_| component.secret != secret);
+                let is_new = component.secret != secret;
+                component.connection.take_if(|_| is_new);
                 component.secret = secret;
-                Ok(changed(domain))
+
+                let mut output = changed(domain.clone());
+                if is_new && cx.rules().records_known_networks() {
+                    output.effects.push(Effect::SecretChanged(Principal::Component(domain)));
+                }
+                Ok(output)
             }
             Command::AllowUpload((domain, may_upload)) => {
                 self.edit(&domain)?.may_upload = may_upload;
@@ -342,10 +349,17 @@ impl Collection for Components {
                 self.edit(&credentials.domain)?.may_upload = may_upload;
                 self.execute(cx, Command::SetSecret(credentials), reads)
             }
-            Command::Delete(domain) => match self.by_domain.remove(&domain) {
-                Some(_) => Ok(changed(domain)),
-                None => Err(Refusal::ComponentNotFound(domain.to_string())),
-            },
+            Command::Delete(domain) => {
+                if self.by_domain.remove(&domain).is_none() {
+                    return Err(Refusal::ComponentNotFound(domain.to_string()));
+                }
+
+                let mut output = changed(domain.clone());
+                if cx.rules().records_known_networks() {
+                    output.effects.push(Effect::ComponentDeleted(domain));
+                }
+                Ok(output)
+            }
             Command::Connect((_, at)) if !reads.is_up(at.node, at.incarnation) => {
                 Err(Refusal::NodeNotUp(at.node.to_string()))
             }

@@ -83,6 +83,7 @@ pub(crate) fn any_command() -> BoxedStrategy<Command> {
         1 => webhooks::arbitrary::command().prop_map(Command::Webhooks),
         1 => devices::arbitrary::command().prop_map(Command::Devices),
         1 => crate::login_tokens::arbitrary::command().prop_map(Command::LoginTokens),
+        1 => crate::known_networks::arbitrary::command().prop_map(Command::KnownNetworks),
         1 => crate::components::arbitrary::command(),
         1 => crate::federation::arbitrary::command(),
         2 => job().prop_map(Command::Jobs),

@@ -346,17 +346,22 @@ impl Users {
         username: Localpart,
         changes: Changes,
     ) -> Result<Output, Refusal> {
-        let mut sets_password = changes.verifier.is_some();
+        let sets_password = changes.verifier.is_some();
         let mut user = self.changed(cx, &username, changes)?;
         let old = self.get(&username);
+        let mut effect = sets_password.then(|| Effect::PasswordChanged(username.clone()));
 
         if let Some(old) = old.filter(|_| cx.rules().ignores_unchanged_updates()) {
-            sets_password &= user.verifier != old.verifier;
+            // A reset to the same password revokes nothing.
+            if user.verifier == old.verifier {
+                let lifts_throttle = sets_password && cx.rules().records_known_networks();
+                effect = lifts_throttle.then(|| Effect::ThrottleLifted(username.clone()));
+            }
 
             // The modification time alone does not count as a change.
             user.modified = old.modified;
             if user == **old {
-                return Ok(Output::default());
+                return Ok(effect.map(Output::with_effect).unwrap_or_default());
             }
             user.modified = cx.at;
         }
@@ -366,10 +371,10 @@ impl Users {
             .iter()
             .map(|text| personal_changes(&username, 0..text.len()))
             .collect();
-        self.by_name.insert(username.clone(), Arc::new(user));
+        self.by_name.insert(username, Arc::new(user));
 
         Ok(Output {
-            effects: Vec::from_iter(sets_password.then_some(Effect::PasswordChanged(username))),
+            effects: Vec::from_iter(effect),
             changes,
             personal,
             ..Output::default()

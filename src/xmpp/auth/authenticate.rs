@@ -7,10 +7,10 @@ use hearth_base::clock::Timestamp;
 use hearth_base::ids;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::{ScramHash, Secret};
-use hearth_base::telemetry::metrics::Bound;
 use hearth_base::telemetry::metrics::xmpp::LOGINS;
 use hearth_service::Service;
 use hearth_service::ldap::Verdict;
+use hearth_service::login_gate::{Claim, LoginRequest};
 use hearth_state::devices::Device;
 use hearth_xml::ns;
 use hearth_xml::{Element, StreamCondition, StreamError, before_login};
@@ -40,7 +40,7 @@ impl Negotiation<'_> {
 
         loop {
             let element = self.next_sasl_element(&mut is_registering).await?;
-            let mut action = login.receive(&element);
+            let mut action = self.receive(&mut login, &name, &element).await;
             while let Some(next) = self.look_up(&mut login, &mut name, &mut action).await {
                 action = next;
             }
@@ -54,8 +54,34 @@ impl Negotiation<'_> {
                 }
             }
 
-            self.send_challenge_or_failure(action, &name).await?;
+            self.send_challenge_or_failure(action).await?;
         }
+    }
+
+    /// Gives an element to the state machine. SCRAM passes the login gate with its proof, because a client can collect
+    /// any number of challenges before it is throttled.
+    async fn receive(&self, login: &mut Login, name: &str, element: &Element) -> SaslAction {
+        if !login.awaits_scram_proof() {
+            return login.receive(element);
+        }
+
+        let service = &self.server.service;
+        let request = self.login_request(name);
+        let Ok(mut attempt) = service.login_gate.enter(&service.local(), request).await else {
+            return login.receive_throttled(element);
+        };
+
+        let action = login.receive(element);
+        if is_not_authorized(&action) {
+            attempt.fail().await;
+        } else if matches!(action, SaslAction::CheckLockout(_)) {
+            service.auth.accept_proof(&mut attempt, &login.proof);
+        }
+        action
+    }
+
+    fn login_request(&self, name: &str) -> LoginRequest<'static> {
+        LoginRequest::new(Claim::user(name), self.address, VIA)
     }
 
     /// Waits for a SASL element, and meanwhile answers the other requests that may precede a login.
@@ -222,10 +248,6 @@ impl Negotiation<'_> {
         name: &str,
         hash: ScramHash,
     ) -> SaslAction {
-        if self.is_throttled(name) {
-            return login.throttled();
-        }
-
         let credential = self.server.service.auth.credentials(name, hash).await;
         match (credential, ids::random_bytes()) {
             (Ok(credentials), Ok(nonce)) => login.credential(credentials, nonce),
@@ -234,12 +256,11 @@ impl Negotiation<'_> {
     }
 
     async fn verify_password(&self, login: &mut Login, name: &str, password: Secret) -> SaslAction {
-        if self.is_throttled(name) {
-            return login.throttled();
-        }
-
-        let Ok(check) = self.server.service.auth.verify_user(name, password).await else {
-            return login.unavailable();
+        let auth = &self.server.service.auth;
+        let check = match auth.verify_user((name, password), self.address, VIA).await {
+            Ok(Ok(check)) => check,
+            Ok(Err(_)) => return login.throttled(),
+            Err(_) => return login.unavailable(),
         };
 
         login.proof = check.proof;
@@ -252,10 +273,6 @@ impl Negotiation<'_> {
     }
 
     async fn look_up_tokens(&self, login: &mut Login, name: &str, device: Uuid) -> SaslAction {
-        if self.is_throttled(name) {
-            return login.throttled();
-        }
-
         let service = &self.server.service;
         let Ok(mut tokens) = service.devices.tokens(name, device).await else {
             return login.unavailable();
@@ -270,52 +287,41 @@ impl Negotiation<'_> {
         });
 
         login.proof.account = state.users.get(name).cloned();
-        login.tokens(&tokens, Timestamp::now())
-    }
-
-    /// Whether logins are throttled after recent failures for this username or address.
-    fn is_throttled(&self, name: &str) -> bool {
-        let throttle = &self.server.service.login_throttle;
-        let is_throttled = throttle.retry_after(self.address, Some(name)).is_some();
-        if is_throttled {
-            Bound::Logins.hit();
+        let action = login.tokens(&tokens, Timestamp::now());
+        if is_not_authorized(&action) {
+            let request = self.login_request(name);
+            service.login_gate.record_refusal(request, None).await;
         }
-        is_throttled
+        action
     }
 
-    async fn send_challenge_or_failure(
-        &mut self,
-        action: SaslAction,
-        name: &str,
-    ) -> Result<(), StreamEnd> {
+    async fn send_challenge_or_failure(&mut self, action: SaslAction) -> Result<(), StreamEnd> {
+        if let Some(condition) = failure_condition(&action) {
+            LOGINS.count(condition);
+        }
+
         match action {
             SaslAction::End(failure, error) => {
-                self.record_failure(&failure, name).await;
                 self.channel.put(&failure);
                 Err(error.into())
             }
-            SaslAction::Send(response) => {
-                self.record_failure(&response, name).await;
-                self.channel.send(&response).await
-            }
+            SaslAction::Send(response) => self.channel.send(&response).await,
             _ => Err(StreamCondition::InternalServerError.into()),
         }
     }
+}
 
-    /// Counts the response if it is a failure. Only `not-authorized` counts towards the throttle:
-    /// wrong credentials, or a channel binding that does not match.
-    async fn record_failure(&self, response: &Element, name: &str) {
-        if response.name() != "failure" {
-            return;
-        }
+fn failure_condition(action: &SaslAction) -> Option<&str> {
+    let (SaslAction::Send(response) | SaslAction::End(response, _)) = action else {
+        return None;
+    };
+    let condition = response.children().next().map_or("", Element::name);
+    (response.name() == "failure").then_some(condition)
+}
 
-        let condition = response.children().next().map_or("", Element::name);
-        LOGINS.count(condition);
-        if condition == "not-authorized" {
-            let throttle = &self.server.service.login_throttle;
-            throttle.record_failure(self.address, Some(name), VIA).await;
-        }
-    }
+/// Whether the credentials are wrong, or the channel binding does not match.
+fn is_not_authorized(action: &SaslAction) -> bool {
+    failure_condition(action) == Some("not-authorized")
 }
 
 /// The stream features of an unauthenticated client: SASL, SASL2 and in-band registration.

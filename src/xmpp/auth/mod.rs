@@ -189,6 +189,19 @@ impl Login {
         next.unwrap_or_else(|failure| self.fail(failure))
     }
 
+    /// Whether the next element may be a SCRAM proof, which must pass the login gate.
+    pub(crate) fn awaits_scram_proof(&self) -> bool {
+        matches!(self.step, SaslState::ScramProof(..))
+    }
+
+    /// Like [`Self::receive`] for a throttled client. Its proof is compared only with the account's login tokens.
+    pub(crate) fn receive_throttled(&mut self, element: &Element) -> SaslAction {
+        if let SaslState::ScramProof(exchange, _) = &mut self.step {
+            exchange.is_throttled = true;
+        }
+        self.receive(element)
+    }
+
     /// Supplies the requested credentials. `nonce` must be random.
     pub(crate) fn credential(
         &mut self,

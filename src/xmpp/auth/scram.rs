@@ -60,6 +60,8 @@ impl ClientFirst {
 #[derive(Debug)]
 pub(super) struct ScramExchange {
     pub(super) credentials: ScramCredentials,
+    /// The challenge cannot be refused, because only the proof shows whether the client has a login token.
+    pub(super) is_throttled: bool,
     /// The combined client and server nonce.
     nonce: String,
     channel: Vec<u8>,
@@ -83,6 +85,7 @@ impl ScramExchange {
 
         let exchange = Self {
             credentials,
+            is_throttled: false,
             nonce,
             channel: first.channel,
             auth_message,
@@ -104,11 +107,16 @@ impl ScramExchange {
             .map_err(|_| SaslFailure::MalformedRequest)?;
 
         let auth_message = format!("{},{rest}", self.auth_message);
+        let mismatch = match self.is_throttled {
+            true => SaslFailure::Throttled,
+            false => SaslFailure::NotAuthorized,
+        };
         let (credential, token) = self
             .credentials
             .iter()
+            .filter(|(_, token)| token.is_some() || !self.is_throttled)
             .find(|(credential, _)| is_valid_proof(credential, &proof, &auth_message))
-            .ok_or(SaslFailure::NotAuthorized)?;
+            .ok_or(mismatch)?;
         if nonce != self.nonce {
             return Err(SaslFailure::NotAuthorized);
         }

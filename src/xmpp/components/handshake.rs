@@ -7,6 +7,8 @@ use data_encoding::HEXLOWER_PERMISSIVE;
 use hearth_base::ids;
 use hearth_base::jid::Domain;
 use hearth_base::panics::{Protocol, contain};
+use hearth_service::login_gate::{Claim, LoginRequest, Principal};
+use hearth_state::State;
 use hearth_state::components::Credentials;
 use hearth_xml::{Element, Limits, Received, ServerHeader, StreamCondition, StreamError, ns};
 use sha1::{Digest, Sha1};
@@ -70,7 +72,9 @@ async fn handshake(
         .to_string();
     put_header(channel, domain.as_ref().unwrap_or(service.domain()), &id);
 
-    let credentials = registered_credentials(server, domain).await?;
+    let state = service.read().await.map_err(|_| no_quorum_error())?;
+    registered_credentials(&state, domain.as_ref())?;
+    drop(state);
 
     channel.flush().await?;
     let proof = match channel.receive_part().await? {
@@ -78,36 +82,31 @@ async fn handshake(
         _ => return Err(not_authorized("the handshake must come first")),
     };
 
-    let throttle = &service.login_throttle;
-    if throttle
-        .retry_after(address, Some(&credentials.domain))
-        .is_some()
-    {
+    // The secret may have changed while the component took its time.
+    let state = service.local();
+    let credentials = registered_credentials(&state, domain.as_ref())?;
+
+    let claim = Claim::Principal(Principal::Component(credentials.domain.clone()));
+    let request = LoginRequest::new(claim, address, VIA);
+    let Ok(mut attempt) = service.login_gate.enter(&state, request).await else {
         let error = StreamError::new(StreamCondition::PolicyViolation);
         return Err(error
             .with_text("too many failed handshakes; try again in a minute")
             .into());
-    }
-    if !is_valid_proof(&proof, &id, &credentials) {
-        throttle
-            .record_failure(address, Some(&credentials.domain), VIA)
-            .await;
+    };
+
+    if !attempt.compare(&state, || is_valid_proof(&proof, &id, &credentials)) {
+        attempt.fail().await;
         return Err(not_authorized("wrong secret"));
     }
     Ok(credentials)
 }
 
-async fn registered_credentials(
-    server: &Server,
-    domain: Option<Domain>,
-) -> Result<Credentials, StreamEnd> {
-    let state = server.service.read().await.map_err(|_| no_quorum_error())?;
-
+fn registered_credentials(state: &State, domain: Option<&Domain>) -> Result<Credentials, StreamEnd> {
     if let Some(domain) = domain
-        && let Some(component) = state.components.get(&domain)
+        && let Some(component) = state.components.get(domain)
     {
-        let secret = component.secret.clone();
-        return Ok(Credentials { domain, secret });
+        return Ok(Credentials { domain: domain.clone(), secret: component.secret.clone() });
     }
 
     let error = StreamError::new(StreamCondition::HostUnknown);

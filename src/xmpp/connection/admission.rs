@@ -7,6 +7,7 @@ use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use hearth_base::addresses::client_network;
 use hearth_base::config::Xmpp;
 use hearth_base::sync::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -77,10 +78,11 @@ impl Admission {
 }
 
 impl PreAuthPermit {
-    /// Counts the connection against this address. Returns false if the address has reached its
+    /// Counts the connection against the network of this address. Returns false if that has reached its
     /// limit.
     #[must_use]
     pub(crate) fn set_address(&mut self, address: IpAddr) -> bool {
+        let address = client_network(address.to_canonical());
         let mut by_address = lock(&self.by_address);
         let count = by_address.entry(address).or_default();
         if *count >= self.per_address {
@@ -166,5 +168,17 @@ mod tests {
         drop((permit, two, four, three.0));
         assert!(admission.admit(Some(there)).is_some());
         assert!(lock(&admission.by_address).is_empty());
+    }
+
+    #[test]
+    fn an_ipv6_network_is_one_client() {
+        let admission = Admission::new(&Xmpp {
+            logins_per_address: 1,
+            ..Xmpp::default()
+        });
+        let addresses = ["2001:db8::1", "2001:db8::2", "2001:db8:0:1::1", "::ffff:192.0.2.1", "::ffff:192.0.2.2"];
+
+        let permits = addresses.map(|address| admission.admit(address.parse().ok()));
+        assert_eq!(permits.map(|permit| permit.is_some()), [true, false, true, true, true]);
     }
 }

@@ -6,6 +6,7 @@ mod access_histories;
 mod account_keys;
 mod addresses;
 mod archiving_policy;
+mod clock_steps;
 mod compliance_search;
 mod extras;
 mod feed;

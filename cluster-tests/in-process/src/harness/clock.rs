@@ -48,6 +48,11 @@ impl Clock {
     pub(crate) fn advance(&self, span: Duration) {
         clock::testing::advance(span);
     }
+
+    /// Steps the wall clock by this many days, forward or back. No time passes.
+    pub(crate) fn step_days(&self, days: i64) {
+        clock::testing::step(days * clock::DAY_MS);
+    }
 }
 
 struct ResetOnDrop {

@@ -74,6 +74,8 @@ metrics! {
     /// Internal errors (panics) that ended a connection. `protocol` is `http`, `c2s` (XMPP clients),
     /// `component` or `s2s` (other servers).
     CONNECTION_PANICS_TOTAL: Counter = "hearth_connection_panics_total" [protocol];
+    /// Log lines that were dropped because standard error did not accept them.
+    LOGGING_DROPPED_LINES_TOTAL: Counter = "hearth_logging_dropped_lines_total";
     /// Current Raft term.
     RAFT_TERM: Gauge = "hearth_raft_term";
     /// 1 on the leader, else 0.

@@ -138,6 +138,8 @@ pub fn write(page: &mut Page) {
         let panics = protocol.panics();
         page.count(catalog::CONNECTION_PANICS_TOTAL, [protocol.name()], panics);
     }
+    let dropped_lines = super::output::dropped_lines();
+    page.count(catalog::LOGGING_DROPPED_LINES_TOTAL, [], dropped_lines);
     page.count(catalog::RAFT_LEADER_CHANGES_TOTAL, [], LEADER_CHANGES.get());
     for (sync, result) in DirectorySyncResult::ALL {
         let count = DIRECTORY_SYNCS[sync as usize].get();

@@ -141,7 +141,7 @@ pub(super) fn details(problem: &Problem) -> String {
         Check::PendingRestart => "settings".into(),
         Check::Elections => "history".into(),
         Check::Crashes => of_node("history?node="),
-        Check::ServerErrors | Check::Panics => of_node("logs?node="),
+        Check::ServerErrors | Check::Panics | Check::Logging => of_node("logs?node="),
         Check::Quorum
         | Check::Divergence
         | Check::DuplicateNode

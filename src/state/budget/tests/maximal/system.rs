@@ -158,6 +158,13 @@ pub(super) fn builders() -> Vec<Builder> {
             })
         },
         |input| crate::audit::Command::ExtendReceipt(input.list(|number| number as u64)).into(),
+        |input| {
+            use crate::known_networks::{Command, LoginBatch, Principal};
+            let network = |number| std::net::Ipv4Addr::from_bits(number as u32).into();
+            let logins = input.list(|number| (Principal::SharedSecret, network(number)));
+            let generation = u64::MAX;
+            Command::Record(LoginBatch { generation, logins }).into()
+        },
         |input| properties::Command::Seed(many_properties(input)).into(),
         |input| {
             let edit = |(key, value)| properties::Edit {

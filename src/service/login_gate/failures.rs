@@ -1,0 +1,158 @@
+//! Writes failed logins to the log and the audit log.
+//!
+//! Only the name of an existing account or component is written. Any other may be a password or a secret that was typed
+//! into the wrong field.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use hearth_base::sync::Mutex;
+use hearth_state::audit::Command as Audit;
+use hearth_state::{Command, State};
+
+use super::{Claim, LoginRequest, Principal};
+use crate::backend::Request;
+use crate::{AuditText, Backend, Caller, ServiceError};
+
+/// The name of callers with the shared secret in the audit log.
+pub const SECRET_HOLDER: &str = "REST API";
+/// The name in the audit log if a login has named no account. It is no valid username.
+const UNIDENTIFIED: &str = "unknown user";
+
+/// How many failed logins this node audits per minute. Audit entries are long-lived, so guessing
+/// from many addresses must not be able to fill the disks.
+const MAX_AUDITED_PER_MINUTE: u32 = 60;
+const MINUTE: Duration = Duration::from_secs(60);
+
+pub(super) struct Failure<'f> {
+    pub(super) request: &'f LoginRequest<'f>,
+    /// Why something other than a password was refused.
+    pub(super) reason: Option<&'f str>,
+    /// Repeated failures of one client are audited once per window.
+    pub(super) is_first_in_window: bool,
+}
+
+/// Limits the rate at which failed logins are written to the audit log.
+#[derive(Debug)]
+struct AuditLimiter {
+    since: Instant,
+    /// How many were written in the current window.
+    count: u32,
+    /// How many were omitted since the last one that was written.
+    omitted: u32,
+}
+
+impl AuditLimiter {
+    fn new() -> Self {
+        Self {
+            since: Instant::now(),
+            count: 0,
+            omitted: 0,
+        }
+    }
+
+    /// If this failure should be written, returns how many were omitted before it.
+    fn next(&mut self, is_first_in_window: bool) -> Option<u32> {
+        if self.since.elapsed() >= MINUTE {
+            self.since = Instant::now();
+            self.count = 0;
+        }
+
+        if !is_first_in_window || self.count == MAX_AUDITED_PER_MINUTE {
+            self.omitted = self.omitted.saturating_add(1);
+            return None;
+        }
+
+        self.count += 1;
+        Some(std::mem::take(&mut self.omitted))
+    }
+}
+
+pub(super) struct FailureLog {
+    backend: Arc<Backend>,
+    limiter: Mutex<AuditLimiter>,
+}
+
+impl FailureLog {
+    pub(super) fn new(backend: &Arc<Backend>) -> Self {
+        Self {
+            backend: Arc::clone(backend),
+            limiter: Mutex::new(AuditLimiter::new()),
+        }
+    }
+
+    pub(super) async fn record(&self, failure: Failure<'_>) {
+        let LoginRequest { address, via, .. } = *failure.request;
+        let claim = &failure.request.claim;
+        let user = existing_name(&self.backend.local(), claim);
+
+        let (name, cause) = match (user, claim) {
+            (Some(user), _) => (user, "the credentials were not accepted"),
+            (None, Claim::Principal(Principal::SharedSecret)) => (SECRET_HOLDER, "wrong secret or key"),
+            (None, _) => (UNIDENTIFIED, "no such account"),
+        };
+
+        // The reason for a refusal can quote the name.
+        let may_quote = user.is_some() || matches!(claim, Claim::Nobody);
+        let reason = failure.reason.filter(|_| may_quote);
+        tracing::warn!(%address, via, user, reason = reason.unwrap_or(cause), "a login failed");
+
+        let Some(omitted) = self.limiter.lock().next(failure.is_first_in_window) else {
+            return;
+        };
+        let omitted = (omitted > 0).then(|| format!("{omitted} more before it are not listed"));
+        let details = reason.map(str::to_owned).into_iter().chain(omitted);
+
+        // Without a quorum, the warning above is the only record.
+        if let Err(error) = self.audit(name, address, via, details.collect()).await {
+            tracing::warn!(%error, "a failed login is not in the audit log");
+        }
+    }
+
+    pub(super) async fn audit(
+        &self,
+        name: &str,
+        address: IpAddr,
+        via: &'static str,
+        details: Vec<String>,
+    ) -> Result<(), ServiceError> {
+        let caller = Caller::new(name, address, via);
+        let summary = format!("Failed {via} login attempt");
+        let text = match details.is_empty() {
+            true => AuditText::new(summary),
+            false => AuditText::with_details(summary, details),
+        };
+
+        let command = Command::Audit(Audit::WriteEntry);
+        self.backend
+            .execute(Request::audited(&caller, text, command))
+            .await
+    }
+}
+
+fn existing_name<'c>(state: &State, claim: &'c Claim) -> Option<&'c str> {
+    match claim.principal()? {
+        Principal::SharedSecret => None,
+        Principal::Account(name) => state.users.contains(name).then_some(name.as_str()),
+        Principal::Component(domain) => state.components.get(domain).map(|_| domain.as_str()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_flood_does_not_fill_the_audit_log() {
+        let mut limiter = AuditLimiter::new();
+        assert_eq!(limiter.next(true), Some(0));
+        for _ in 0..20 {
+            assert_eq!(limiter.next(false), None);
+        }
+        assert_eq!(limiter.next(true), Some(20));
+
+        let audited = (0..250).filter_map(|_| limiter.next(true));
+        assert_eq!(audited.count(), MAX_AUDITED_PER_MINUTE as usize - 2);
+    }
+}
