@@ -75,7 +75,10 @@ impl Timeline<'_> {
             }
 
             run.ids.start = first_recent;
-            if self.pop_first(&mut run)?.is_some_and(|(_, first)| first.at <= now) {
+            if self
+                .pop_first(&mut run)?
+                .is_some_and(|(_, first)| first.at <= now)
+            {
                 return Ok(first_recent);
             }
         }

@@ -131,8 +131,13 @@ mod tests {
     #[test]
     fn the_hash_chain_is_verifiable_after_expiry() {
         let (mut book, mut audit) = sample_log(1500);
-        assert_eq!(last_before(&book, &audit, 999, Timestamp::now()).unwrap(), None);
-        let upto = last_before(&book, &audit, 700_000, Timestamp::now()).unwrap().unwrap();
+        assert_eq!(
+            last_before(&book, &audit, 999, Timestamp::now()).unwrap(),
+            None
+        );
+        let upto = last_before(&book, &audit, 700_000, Timestamp::now())
+            .unwrap()
+            .unwrap();
         assert_eq!(upto.id, 700);
         let cx = Context {
             id_offset: 0,
@@ -146,7 +151,9 @@ mod tests {
         assert_eq!(verify(&book, &audit).unwrap(), 800);
         book.0.retain(|id, _| *id > 700);
         assert_eq!(verify(&book, &audit).unwrap(), 800);
-        let all = last_before(&book, &audit, i64::MAX, Timestamp::now()).unwrap().unwrap();
+        let all = last_before(&book, &audit, i64::MAX, Timestamp::now())
+            .unwrap()
+            .unwrap();
         assert_eq!(all.id, 1499);
         book.0.remove(&701);
         assert!(verify(&book, &audit).is_err());

@@ -1,6 +1,7 @@
 //! Change feed retention. Expiry goes through the log, so that all nodes drop the same entries.
 
 use std::io;
+use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 
 use hearth_base::clock::{DAY_MS, Timestamp};
@@ -12,6 +13,9 @@ use super::Feed;
 use crate::ServiceError;
 use crate::backend::Request;
 use crate::properties::{FEED_DAYS, FEED_ENTRIES};
+
+/// How many entries are read at a time.
+const SCAN_PAGE: usize = 64;
 
 impl Feed {
     /// The command that expires all entries before the one with this number, without reading them.
@@ -44,7 +48,14 @@ impl Feed {
         });
         let max_entries = u64::try_from(FEED_ENTRIES.get(&state)).unwrap_or(u64::MAX);
         let (table, changes) = (Arc::clone(&self.backend.tables), state.changes.clone());
-        let find = move || last_to_expire(&*table, &changes, before, max_entries);
+        let find = move || {
+            last_to_expire(
+                &*table,
+                &changes,
+                Timestamp(before)..=Timestamp::now(),
+                max_entries,
+            )
+        };
         let found = tokio::task::spawn_blocking(find).await;
         let found = found.map_err(ServiceError::internal)?;
         if let Some(upto) = found.map_err(ServiceError::internal)? {
@@ -57,11 +68,11 @@ impl Feed {
     }
 }
 
-/// The newest entry that is older than `before`, or has at least `max_entries` after it.
+/// The newest entry that is older than the `recent` period, or has at least `max_entries` after it.
 fn last_to_expire(
     table: &dyn TableReader,
     changes: &Changes,
-    before: i64,
+    recent: RangeInclusive<Timestamp>,
     max_entries: u64,
 ) -> io::Result<Option<FeedEntryId>> {
     let all = changes.keys();
@@ -76,12 +87,16 @@ fn last_to_expire(
         let entry = stored.map(|bytes| Entry::decode(&bytes)).transpose();
         let entry = entry.map_err(io::Error::other)?;
         // It may have expired meanwhile.
-        match entry.is_none_or(|entry| entry.at.0 < before) {
+        match entry.is_none_or(|entry| entry.at < *recent.start()) {
             true => left.start = middle + 1,
             false => left.end = middle,
         }
     }
-    let expiring = all.start..left.start;
+
+    // The search takes the dates to be in order. An entry from a clock that was behind would make all earlier ones look old.
+    let first_recent = first_dated(table, beyond..left.start, &recent)?;
+
+    let expiring = all.start..first_recent.unwrap_or(left.start);
     let last = table.range(Keyspace::Changes, expiring, Order::Descending, 1)?;
     let Some((number, bytes)) = last.first() else {
         return Ok(None);
@@ -89,6 +104,33 @@ fn last_to_expire(
     let entry = Entry::decode(bytes).map_err(io::Error::other)?;
     let (number, index) = (*number, entry.index);
     Ok(Some(FeedEntryId { number, index }))
+}
+
+/// The lowest of these numbers whose entry has a date in the period.
+fn first_dated(
+    table: &dyn TableReader,
+    mut numbers: Range<u64>,
+    period: &RangeInclusive<Timestamp>,
+) -> io::Result<Option<u64>> {
+    loop {
+        let page = table.range(
+            Keyspace::Changes,
+            numbers.clone(),
+            Order::Ascending,
+            SCAN_PAGE,
+        )?;
+        if page.is_empty() {
+            return Ok(None);
+        }
+
+        for (number, bytes) in page {
+            let entry = Entry::decode(&bytes).map_err(io::Error::other)?;
+            if period.contains(&entry.at) {
+                return Ok(Some(number));
+            }
+            numbers.start = number + 1;
+        }
+    }
 }
 
 #[cfg(test)]
@@ -102,7 +144,8 @@ mod tests {
         // Entry n has log index 10n and is from second n.
         let (table, changes) = sample_feed(100);
         let upto = |before, max_entries| {
-            let found = last_to_expire(&table, &changes, before, max_entries).unwrap();
+            let recent = Timestamp(before)..=Timestamp::now();
+            let found = last_to_expire(&table, &changes, recent, max_entries).unwrap();
             found.map(|mark| (mark.number, mark.index))
         };
         assert_eq!(upto(0, 1000), None);
