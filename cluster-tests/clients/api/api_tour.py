@@ -550,6 +550,7 @@ def cluster(api, own, nodes):
     own("GET /cluster/retention")
     own("POST /cluster/retention/confirmation")
     own("POST /cluster/retention/discard")
+    own("POST /cluster/time/confirmation")
     own("POST /cluster/tolerance/acceptance")
     own("POST /cluster/notifications/test")
     silence = own("POST /cluster/silences", json={"check": "memory", "node": str(third), "period": "2h", "comment": "a load test"}).body

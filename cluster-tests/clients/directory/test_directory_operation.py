@@ -10,6 +10,7 @@ import requests
 
 from harness.directory import change, company, dn_of, gets_in, person, renew, use, worker
 from harness.faults.clock import Clock
+from harness.health import confirm_time
 from harness.libfaketime import on_day
 from harness.node import SECRET, Node
 from harness.rest import create_user
@@ -180,8 +181,10 @@ def test_cached_passwords_last_72_hours_and_the_accounts_of_leavers_30_days(slap
             clock.jump(timedelta(hours=hours))
             assert gets_in(node, "ann") == is_accepted
         slapd.start()
-        for days, status in ((26, 200), (2, 404)):
+        for days, is_confirmed, status in ((26, True, 200), (2, False, 200), (0, True, 404)):
             clock.jump(timedelta(days=days))
+            if is_confirmed:
+                confirm_time(node)
             renew(node)
             assert node.api("GET", "/users/bob").status_code == status
     finally:

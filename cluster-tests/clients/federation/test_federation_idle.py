@@ -6,6 +6,7 @@ import pytest
 
 from federation.fixtures import befriend
 from harness.faults.clock import Clock
+from harness.health import confirm_time
 from harness.servers.internet import private_internet
 from harness.servers.peers import Hearth
 from harness.servers.scripted_peer import chat, scripted_peers
@@ -47,6 +48,8 @@ def test_the_cancellations_of_a_deleted_account_wait_thirty_days_for_a_peer():
             other.say(bob, "expires").settle()
             clock.jump(datetime.timedelta(days=29))
             assert other.take("message", type="error").error == "remote-server-timeout"
+            confirm_time(hearth.node)
             hearth.link(peer.domain, queued=2)
             clock.jump(datetime.timedelta(days=2))
+            confirm_time(hearth.node)
             eventually(lambda: not any(link["queued"] for link in hearth.links()), "the end of the cancellations")

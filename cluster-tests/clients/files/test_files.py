@@ -14,6 +14,7 @@ import xml.etree.ElementTree as ElementTree
 import pytest
 
 from harness.cluster import start_cluster
+from harness.health import confirm_time
 from harness.libfaketime import on_day
 from harness.node import DOMAIN, Node
 from harness.rest import create_user
@@ -188,16 +189,14 @@ def test_files_outlive_the_node_that_took_them(nodes, people, tmp_path):
 
 @pytest.mark.needs("libfaketime")
 def test_old_files_go_by_themselves():
-    """The time counts once people have used the server for a day."""
     node = Node(LISTENER, environment=on_day(-40)).serving()
     create_user(node, "ann")
     assert node.api("POST", "/system/properties", json={"key": "xmpp.upload.days", "value": "30"}).status_code == 201
     old = put(node, People(), "ann", "old.jpg", b"old")
-    for day in (-3, -1):
-        node.environment |= on_day(day)
-        node.restart()
-        new = put(node, People(), "ann", "new.jpg", b"new")
+    node.environment |= on_day(-1)
     node.restart()
+    new = put(node, People(), "ann", "new.jpg", b"new")
+    confirm_time(node)
     eventually(lambda: https(node, "GET", old).status == 404, "the end of the old file")
     assert https(node, "GET", new).data == b"new"
     assert node.stop() == 0

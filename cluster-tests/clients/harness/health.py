@@ -33,6 +33,11 @@ def expect(node: Node, check: str, severity: str | None, words: str = "") -> Non
     assert node.api("GET", "/system/readiness").status_code == 200
 
 
+def confirm_time(node: Node) -> None:
+    """Ends the hold on deletions that follows a jump of the clock."""
+    assert node.api("POST", "/cluster/time/confirmation", own=True).status_code == 200
+
+
 def node_name(node: Node, member: int | None = None) -> str:
     """The name under which a node lists a member, by default itself."""
     status = overview(node)

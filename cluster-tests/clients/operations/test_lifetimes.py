@@ -102,21 +102,6 @@ def test_turn_credentials_expire_after_a_day(node, clock):
     assert -60 < expiry - (clock.now() + DAY).timestamp() <= 3600
 
 
-def test_feed_positions_last_seven_days_and_audit_entries_as_long_as_configured(node, clock):
-    set_property(node, "securityAudit.daystolive", "10")
-    position, first = get(node, "/changes")["next"], account(node)
-
-    def kept():
-        has_position = call(node, "GET", "/changes", params={"after": position}).ok
-        return has_position, any(entry["summary"].endswith(first) for entry in node.api("GET", "/logs/security").json()["logs"])
-
-    for days, expected in ((6, (True, True)), (2, (False, True)), (4, (False, False))):
-        clock.jump(days * DAY)
-        account(node)
-        let_pass(node, clock, HOUR)
-        eventually(lambda expected=expected: kept() == expected, f"{expected} after the hourly expiry")
-
-
 def test_a_message_waits_an_hour_for_a_component(node, clock):
     set_property(node, "xmpp.client.idle", "-1")
     domain, ann = component.register(node), online(node)

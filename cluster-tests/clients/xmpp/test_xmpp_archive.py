@@ -6,7 +6,9 @@ from datetime import datetime, timedelta, timezone
 import pytest
 from slixmpp.exceptions import IqError
 
+from harness.cli import cli_output
 from harness.faults import Clock
+from harness.health import expect, overview
 from harness.node import DOMAIN, Node
 from harness.rest import create_user
 from harness.waiting import eventually
@@ -188,12 +190,19 @@ def write_on():
     assert all(node.stop() == 0 for node in nodes)
 
 
-def test_messages_older_than_a_year_are_purged(write_on):
-    """People write again after a long pause. Who has done so for a day shows that the time is right."""
-    for day, text in ((-400, "old"), (-3, "back"), (-1, "again")):
+def test_a_jump_across_a_restart_holds_the_purge_until_it_is_confirmed(write_on):
+    def kept():
+        return ask(node, lambda mam: bodies(mam.iterate()))
+
+    for day, text in ((-400, "old"), (0, "back")):
         node = write_on(day, text)
-    node.restart()
-    eventually(lambda: ask(node, lambda mam: bodies(mam.iterate())) == ["back", "again"], "the purge")
+        eventually(lambda node=node: any(one["name"] == "cluster-time" and one["lastRunDate"] for one in overview(node)["workers"]), "a checkpoint")
+    expect(node, "cluster_time", "warning", "deletions by age are held")
+    cli_output(node, "cluster", "compact")
+    assert kept() == ["old", "back"]
+
+    cli_output(node, "cluster", "confirm-time", "--yes")
+    eventually(lambda: kept() == ["back"], "the purge")
 
 
 @pytest.mark.smoke

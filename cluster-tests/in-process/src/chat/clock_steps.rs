@@ -23,8 +23,7 @@ struct Site {
 
 impl Site {
     fn new(config: &str) -> Self {
-        let node = TestNode::configured(config);
-        let api = ChatApi::of(&node);
+        let (node, api) = start_configured(config);
         node.run_worker("cluster-time");
         node.set_property("conversation.maxAge", "21");
         node.set_property("securityAudit.daystolive", "21");
@@ -32,7 +31,12 @@ impl Site {
         let position = node.api().get("/changes").ok()["next"].str().to_owned();
         let user = node.account();
         api.send(&user, &node.account(), "contract");
-        Self { node, api, user, position }
+        Self {
+            node,
+            api,
+            user,
+            position,
+        }
     }
 
     fn kept(&self) -> Kept {
@@ -44,10 +48,17 @@ impl Site {
 
         let messages = search(&self.api, json!({}));
         let audit = self.node.openfire().get("/logs/security").ok();
-        let feed = self.node.api().query("after", &self.position).get("/changes");
+        let feed = self
+            .node
+            .api()
+            .query("after", &self.position)
+            .get("/changes");
         [
             messages.items().iter().any(|one| one["body"] == "contract"),
-            audit["logs"].items().iter().any(|one| one["summary"].str().ends_with(&self.user)),
+            audit["logs"]
+                .items()
+                .iter()
+                .any(|one| one["summary"].str().ends_with(&self.user)),
             feed.status == 200,
         ]
     }
@@ -75,7 +86,9 @@ fn a_jump_expires_credentials_at_once_and_holds_deletions_for_a_day() {
     let clock = Clock::exclusive();
     let site = Site::new("");
     let expires = hearth_base::clock::Timestamp::now().later(20 * DAY).0;
-    let (_, key) = site.node.create_key_with(json!({"scopes": ["cluster:read"], "expires": expires}));
+    let (_, key) = site
+        .node
+        .create_key_with(json!({"scopes": ["cluster:read"], "expires": expires}));
 
     clock.step_days(25);
     site.node.api().key(&key).get("/cluster").with_status(401);
@@ -145,5 +158,8 @@ fn before_format_7_the_newest_message_caps_the_time() {
     clock.step_days(25);
 
     assert_eq!(site.kept(), ALL);
-    site.node.api().post(CONFIRMATION, Value::Null).with_status(503);
+    site.node
+        .api()
+        .post(CONFIRMATION, Value::Null)
+        .with_status(503);
 }
