@@ -166,10 +166,17 @@ export PROPTEST_RNG_SEED ?= $(HEARTH_TEST_SEED)
 # Tests that start processes often wait, so more of them run at once than there are cores.
 WORKERS ?= 4
 PYTEST_SUITE := $(PYTEST) -q -n $(WORKERS) --dist loadfile --no-loadscope-reorder --durations 10 cluster-tests/clients
+# Every worker imports all files that it is given, which takes seconds.
+TIMING_FILES = $$(grep -rlF --include='test_*.py' mark.timing cluster-tests/clients)
+# A timing test uses about a fifth of a core, and a few files have most of the waits, so workers share the tests of a file.
+TIMING_WORKERS ?= 6
+# Another step reports what the tier leaves out.
+PYTEST_TIMING = LEFT_OUT= $(PYTEST) -q -n $(TIMING_WORKERS) --dist worksteal --durations 10 $(TIMING_FILES)
 THREADS := --test-threads 3
 # The names of the ignored Rust tests whose reason starts with $(1).
 ignored = $(shell grep -rhA1 --include='*.rs' 'ignore = "$(1)' src cluster-tests | sed -nE 's/.*fn ([a-z0-9_]+).*/\1/p')
-EXTENDED = --ignored $(addprefix --skip ,$(call ignored,slow) $(call ignored,writes))
+NOT_IN_CI = $(addprefix --skip ,$(call ignored,slow) $(call ignored,writes))
+EXTENDED = --ignored $(NOT_IN_CI)
 
 # Most of the time of `make test` is compilation, so it builds no test program that it does not run. It leaves the tests
 # of the test tools to `crate-tests`, as well as those in .ci/long-tests.
@@ -218,8 +225,9 @@ black-box-extended: server
 rust-timing: server
 	$(ALL_TESTS) --tests -- $(THREADS) timing::
 
+# Includes the tests of `rust-timing`, so that threads idle at the end of each test program only once.
 rust-timing-extended: server
-	$(ALL_TESTS) --tests -- $(THREADS) $(EXTENDED) timing::
+	$(ALL_TESTS) --tests -- $(THREADS) --include-ignored $(NOT_IN_CI) timing::
 
 rust-slow: server
 	$(ALL_TESTS) --tests -- --ignored $(call ignored,slow) --test-threads 1
@@ -231,18 +239,17 @@ smoke: server venv
 	$(COLLECT)
 	$(PYTEST_SUITE) -m 'smoke and not timing'
 
-# `smoke` has reported what the tier leaves out.
 smoke-timing: server venv
-	LEFT_OUT= $(PYTEST_SUITE) -m 'smoke and timing'
+	$(PYTEST_TIMING) -m 'smoke and timing'
 
 # Includes the tests of `smoke`, so that each file starts its nodes once.
 clients: server venv
 	$(COLLECT)
 	$(PYTEST_SUITE) -m 'not (timing or quick or slow or upgrade)'
 
-# Includes the tests of `smoke-timing`, which run while the longest file waits.
+# Includes the tests of `smoke-timing`.
 clients-timing: server venv
-	$(PYTEST_SUITE) -m 'timing and not (slow or upgrade)'
+	$(PYTEST_TIMING) -m 'timing and not (slow or upgrade)'
 
 clients-slow: server venv otelcol
 	$(PYTEST_SUITE) -m 'slow and not timing'
