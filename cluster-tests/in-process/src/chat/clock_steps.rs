@@ -85,7 +85,9 @@ fn each_kind_of_data_lasts_as_long_as_configured() {
 fn a_jump_expires_credentials_at_once_and_holds_deletions_for_a_day() {
     let clock = Clock::exclusive();
     let site = Site::new("");
-    let expires = hearth_base::clock::Timestamp::now().later(20 * DAY).0;
+    let expires = hearth_base::clock::Timestamp::now()
+        .later(20 * DAY)
+        .to_stamp();
     let (_, key) = site
         .node
         .create_key_with(json!({"scopes": ["cluster:read"], "expires": expires}));

@@ -114,12 +114,32 @@ async fn step_clocks(world: World, rng: Rng, until: Duration) {
             },
         );
         host.wall_clock.set(ahead);
+
+        if rng.one_in(8) && now() < until {
+            cold_start(&world, &rng, host.number).await;
+        }
     }
 
     let others = hosts
         .iter()
         .filter(|host| host.number != unreliable[0].number);
     others.for_each(|host| host.wall_clock.set(0));
+}
+
+/// Restarts all hosts, so that none knows cluster time. One whose clock would settle a dispute comes up late.
+async fn cold_start(world: &World, rng: &Rng, stepped: usize) {
+    let hosts = Vec::from_iter(0..world.hosts().len());
+    let others = Vec::from_iter(hosts.iter().copied().filter(|host| *host != stepped));
+    let late = *rng.pick(&others);
+
+    world.checker.trace(format!("all restart, {late} late"));
+    hosts.iter().for_each(|host| world.crash(*host));
+    for host in hosts.into_iter().filter(|host| *host != late) {
+        world.start(host).await;
+    }
+
+    SimRuntime::sleep(rng.time(PAUSE_MS)).await;
+    world.start(late).await;
 }
 
 fn draw_offset(rng: &Rng) -> i64 {

@@ -242,6 +242,8 @@ impl World {
                 disk,
                 uuid,
                 node: None,
+                // The checks of zones expect every host back, and an old release could be refused.
+                newest: host.zone.as_ref().map_or(host.newest, |_| formats::NEWEST),
                 starts: 0,
                 ..host.clone()
             }
