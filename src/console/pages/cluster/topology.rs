@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use hearth_base::clock;
 use hearth_service::cluster::{AbsenceReason, MemberStatus, Overview};
 use maud::{Markup, html};
 
@@ -92,6 +93,12 @@ fn card(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
     let broken: Vec<&str> = broken.map(|to| to.name.as_str()).collect();
     let (class, _, text) = condition(overview, member);
     let role = role(overview, member);
+
+    let ahead = member.report.as_ref().map(|report| report.clock_ahead);
+    let clock_offset = ahead
+        .filter(|ahead| clock::is_skewed(*ahead))
+        .map(clock::describe_offset);
+
     html! {
         li.node data-condition=(if broken.is_empty() { class } else { "bad" }) {
             div.title {
@@ -112,6 +119,7 @@ fn card(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
             @if let Some(maintenance) = member.maintenance {
                 p.warn { "In maintenance, due back " (time(maintenance.deadline)) }
             }
+            @if let Some(offset) = clock_offset { p.warn { "Clock " (offset) " the cluster" } }
             @if !broken.is_empty() { p.bad { "Cannot reach " (broken.join(", ")) } }
         }
     }
