@@ -38,6 +38,16 @@ def confirm_time(node: Node) -> None:
     assert node.api("POST", "/cluster/time/confirmation", own=True).status_code == 200
 
 
+def absence(nodes: list[Node], name: str, reason: str) -> dict:
+    """Waits until all these nodes give this reason for the absence of a member, with the same message and time."""
+
+    def agreed():
+        first, *others = (next((one["absence"] for one in overview(node)["nodes"] if one["name"] == name), None) for node in nodes)
+        return first and first["reason"] == reason and all(other == first for other in others) and first
+
+    return eventually(agreed, f"{name} is absent: {reason}")
+
+
 def node_name(node: Node, member: int | None = None) -> str:
     """The name under which a node lists a member, by default itself."""
     status = overview(node)

@@ -9,7 +9,7 @@ import pytest
 import requests
 
 from harness.cluster import start_cluster
-from harness.health import node_name
+from harness.health import absence, finding, node_name, overview
 from harness.node import OLD, SECRET
 from harness.offline import assert_identical, create_group, groups, log_entries, rejoin_empty, start_all, succeeds
 from harness.process import crash, exits
@@ -58,8 +58,15 @@ def assert_stops(node):
 @pytest.mark.parametrize("later_writes", [pytest.param(1, marks=pytest.mark.smoke), 60], ids=["the new log is shorter", "the new log is longer"])
 def test_a_node_whose_committed_entries_the_leader_lacks_stops_and_stays_down(nodes, later_writes):
     witness, *others = nodes
+    member = overview(witness)["nodeId"]
     roll_back(nodes, later_writes)
     assert_stops(witness)
+
+    name = node_name(others[0], member)
+    assert "this node has committed entry" in absence(others, name, "diverged")["message"]
+    for node in others:
+        assert name in finding(node, "divergence")["message"]
+        assert "cluster remove" not in str(overview(node)["health"])
 
     for node in others:
         crash(node)
