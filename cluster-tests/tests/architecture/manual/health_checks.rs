@@ -36,6 +36,10 @@ fn further_reading(check: Check) -> Option<(&'static str, &'static str)> {
             "operations/configuration.md#keys-that-must-match",
         ),
         Check::Clock | Check::ClusterTime => ("Clocks", "operations/clocks.md"),
+        Check::Cpu => (
+            "A node with too little CPU time",
+            "operations/cluster.md#a-node-with-too-little-cpu-time",
+        ),
         Check::Certificate => ("TLS", "operations/tls.md"),
         Check::LdapSync => ("LDAP", "guides/ldap.md"),
         Check::LdapTls => ("LDAP without TLS", "guides/ldap.md#ldap-without-tls"),
