@@ -124,6 +124,17 @@ impl MajorityLease {
             .await;
     }
 
+    /// Waits while a node that has just started expects its first contact, which also brings it cluster time.
+    pub async fn first_contact(&self) {
+        let is_awaited = |end: &Expiry| !end.is_unexpired() && !end.is_expired();
+        if !is_awaited(&self.end.borrow()) {
+            return;
+        }
+
+        // The sender lives as long as `self`.
+        let _ = self.end.subscribe().wait_for(|end| !is_awaited(end)).await;
+    }
+
     /// Waits until the lease has expired.
     pub async fn lost(&self) {
         // Every write waits here, and a subscription is a lock that all threads share.
@@ -232,9 +243,12 @@ mod tests {
         assert!(!lease.is_valid());
         let lost = lease.lost().now_or_never();
         assert!(lost.is_none(), "requests wait for the first contact");
+        assert_eq!(lease.first_contact().now_or_never(), None);
+
         let late = MajorityLease::new(Expiry::AwaitingFirstContact(uptime()));
         late.set(None);
         late.lost().await;
+        late.first_contact().await;
     }
 
     #[test]

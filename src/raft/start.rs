@@ -8,6 +8,7 @@ use std::time::Instant;
 
 use futures_util::future::BoxFuture;
 use hearth_actors::{Actors, Replica};
+use hearth_base::clock::{CLUSTER_CLOCK, LocalClocks};
 use hearth_base::config::Store;
 use hearth_base::shared::Shared;
 use hearth_base::telemetry::health::Findings;
@@ -267,7 +268,12 @@ async fn start<R: Replica>(
 
     let metrics = raft.server_metrics();
     let me = identity.node_id;
-    let workers = Workers::new(move || metrics.borrow_watched().current_leader == Some(me));
+    let is_standalone = matches!(mode, StartMode::Standalone);
+    let workers = Workers::new(move || {
+        // The leader's workers expire things, which a node that has just started would do by its own clock.
+        let has_time = is_standalone || CLUSTER_CLOCK.get(LocalClocks::read()).is_some();
+        has_time && metrics.borrow_watched().current_leader == Some(me)
+    });
     start_table_workers(&workers, &deps);
 
     let running = Running { _lock: lock, tasks };

@@ -12,8 +12,8 @@ use hearth_base::telemetry::LogRateLimit;
 use hearth_http::LocalUser;
 use hearth_service::login_gate::{Attempt, Claim, LoginRequest, Throttled};
 use hearth_service::oidc::JwtKey;
-use hearth_service::properties::{API_AUTH, API_SECRET};
 pub(crate) use hearth_service::properties::AuthKinds as Kinds;
+use hearth_service::properties::{API_AUTH, API_SECRET};
 use hearth_service::{Caller, NamedKey, Operator, SECRET_HOLDER, Service};
 use hearth_state::State;
 
@@ -149,7 +149,8 @@ impl<'r> Credentials<'r> {
         address: IpAddr,
     ) -> Entered<'a> {
         let gate = &service.login_gate;
-        let request = |claim| LoginRequest::new(claim, address, VIA).with_api_credentials(&self.header);
+        let request =
+            |claim| LoginRequest::new(claim, address, VIA).with_api_credentials(&self.header);
         let Some((name, _)) = &self.basic else {
             return gate.enter(state, request(Claim::SHARED_SECRET)).await;
         };
@@ -213,6 +214,9 @@ pub(crate) async fn authenticate(
     request: &HttpRequest,
     address: IpAddr,
 ) -> Result<Identity> {
+    // Until then, credentials would expire and writes be dated by this machine's own clock.
+    service.lease().first_contact().await;
+
     let path = request.path();
     let kinds = accepted_kinds(state);
     if kinds == Kinds::None {
@@ -277,7 +281,9 @@ async fn retry_or_refuse<'a>(
         Err(throttled) => Some(throttled),
     };
     Err(match (throttled, newest) {
-        (Some(Throttled { retry_after }), _) => ErrorKind::TooManyRequests.about(path).retry_after(retry_after),
+        (Some(Throttled { retry_after }), _) => ErrorKind::TooManyRequests
+            .about(path)
+            .retry_after(retry_after),
         (None, Ok(_)) => ErrorKind::Unauthorized.about(path),
         (None, Err(unavailable)) => ApiError::from(unavailable).at(path),
     })
