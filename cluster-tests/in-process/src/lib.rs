@@ -20,6 +20,7 @@ mod harness;
 mod import;
 mod key_holders;
 mod limited_administrators;
+mod login_gate;
 mod lost_groups;
 mod optional_bodies;
 mod password_changes;

@@ -1,7 +1,7 @@
 //! The console over HTTP: authentication, security headers, pages and forms.
 
 use cluster_tests::browser::{Browser, form};
-use cluster_tests::{Client, Node, PASSWORD};
+use cluster_tests::{Node, PASSWORD};
 
 /// A name that would run a script if it were not shown as text.
 const HOSTILE: &str = "\"><img src=x onerror=alert(1)>";
@@ -282,20 +282,6 @@ fn an_unknown_host_header_is_refused() {
         ["localhost:9090", "127.0.0.1", "[::1]:9090", "example.org"].map(status),
         [200; 4]
     );
-}
-
-#[test]
-fn password_guessing_is_throttled() {
-    let node = node();
-    let mut browser = Browser::new(&node);
-    for _ in 0..30 {
-        assert_eq!(browser.log_in("nobody", "guess").status, 401);
-    }
-    assert_eq!(browser.log_in("nobody", "guess").status, 429);
-    let api = Client::new(&node.address)
-        .basic("nobody", "guess")
-        .get("/users");
-    assert_eq!(api.status, 429, "the API counts the same failures");
 }
 
 #[test]

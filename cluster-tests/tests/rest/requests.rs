@@ -284,25 +284,6 @@ fn access_can_be_restored_at_a_start() {
 }
 
 #[test]
-fn failed_logins_are_throttled() {
-    let node = Node::configured("[throttle]\nper_address = 5\nper_name = 3\n");
-    let guess = |name: &str| node.anonymous_client().basic(name, "guess").get("/users");
-    let known = node.anonymous_client().basic("admin", node::PASSWORD);
-    assert_eq!(known.get("/users").status, 200);
-    let statuses: Vec<u16> = (0..4).map(|_| guess("admin").status).collect();
-    assert_eq!(statuses, [401, 401, 401, 429]);
-    assert!(guess("admin").header("retry-after").is_some());
-    assert_eq!(
-        [guess("b").status, guess("c").status, guess("d").status],
-        [401, 401, 429]
-    );
-    // A client whose credentials were recently verified is not locked out by the failures of
-    // others.
-    assert_eq!(known.get("/users").status, 200);
-    assert_eq!(node.client().get("/users").status, 200);
-}
-
-#[test]
 fn requests_with_one_idempotency_key_are_executed_once() {
     let node = Node::start();
     let client = node.client().header("Idempotency-Key", "k1");

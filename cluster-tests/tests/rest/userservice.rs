@@ -125,26 +125,6 @@ fn only_the_secret_authenticates() {
 }
 
 #[test]
-fn failed_logins_count_for_all_services() {
-    let node = Node::configured("[throttle]\nper_address = 3\n");
-    let guess = || {
-        node.anonymous_client()
-            .absolute("GET", &format!("{CURRENT}?secret=guess"), None)
-    };
-    let statuses: Vec<u16> = (0..4).map(|_| guess().status).collect();
-    assert_eq!(statuses, [200, 200, 200, 429]);
-    assert!(guess().header("retry-after").is_some());
-    assert_eq!(
-        node.anonymous_client()
-            .basic("admin", "guess")
-            .get("/users")
-            .status,
-        429
-    );
-    assert_eq!(call(&node, "type=grouplist"), "<result></result>");
-}
-
-#[test]
 fn it_can_be_disabled() {
     let node = Node::configured("[userservice]\nenabled = false\n");
     let call = |path: &str| {

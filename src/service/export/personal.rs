@@ -7,6 +7,7 @@ use hearth_base::jid::BareJid;
 use hearth_state::affiliations::Affiliate;
 use hearth_state::audit::Entry;
 use hearth_state::groups::Role;
+use hearth_state::known_networks::{Networks, Principal};
 use hearth_state::messages::MessageLocation;
 use hearth_state::sessions::Session;
 use hearth_xml::XmlWriter;
@@ -86,6 +87,15 @@ pub(crate) fn write(account: &Account, xml: &mut XmlWriter) -> io::Result<()> {
             ("last-login", &*device.last_login.to_stamp()),
         ];
         xml.empty("device", &attributes)?;
+    }
+    let principal = Principal::Account(account.username.clone());
+    for network in state
+        .known_networks
+        .of(&principal)
+        .into_iter()
+        .flat_map(Networks::iter)
+    {
+        xml.empty("login-network", &[("address", &*network.to_string())])?;
     }
     // The node and the options of a registration are credentials.
     for registration in state.messages.push.of(account.username) {
