@@ -1,8 +1,9 @@
-//! Preconditions, API keys and rate limits are enforced across the cluster, not per node.
+//! Preconditions, API keys, rate limits and the exemptions from the login throttle are enforced across the cluster, not per node.
 
 use std::thread::scope;
 
-use cluster_tests::{Client, Cluster, Response, SeededRng};
+use cluster_tests::rest::retry_while_unavailable;
+use cluster_tests::{Client, Cluster, PASSWORD, Response, SeededRng};
 use serde_json::{Value, json};
 
 use crate::{CONFIG, put};
@@ -32,11 +33,39 @@ fn status(cluster: &Cluster, node: usize, key: &str) -> u16 {
 #[test]
 #[ignore = "long"]
 fn preconditions_and_api_keys_are_enforced_at_every_node() {
-    let cluster = Cluster::start(3, CONFIG, SeededRng::new("shared rules"));
+    let mut cluster = Cluster::start(3, CONFIG, SeededRng::new("shared rules"));
     put(&cluster, 0, "k", "0");
     only_one_writer_with_the_same_etag_wins(&cluster);
     a_deleted_key_is_refused_at_every_node_at_once(&cluster);
     a_limit_counts_requests_at_all_nodes(&cluster);
+    an_unlock_lifts_the_throttle_at_another_node(&cluster);
+    an_exemption_holds_at_another_node_after_its_restart(&mut cluster);
+}
+
+fn log_in(cluster: &Cluster, node: usize, password: &str) -> u16 {
+    let client = Client::new(&cluster.addresses()[node]).basic("admin", password);
+    retry_while_unavailable(|| client.get("/system/properties/k")).status
+}
+
+fn throttle_admin(cluster: &Cluster, node: usize) {
+    let mut guesses = (0..100).map(|number| log_in(cluster, node, &format!("guess{number}")));
+    assert!(guesses.any(|status| status == 429));
+}
+
+fn an_unlock_lifts_the_throttle_at_another_node(cluster: &Cluster) {
+    throttle_admin(cluster, 1);
+    assert_eq!(log_in(cluster, 1, PASSWORD), 429);
+
+    retry_while_unavailable(|| cluster.client(0).delete("/lockouts/admin")).assert_status(200);
+    assert_eq!(log_in(cluster, 1, PASSWORD), 200);
+}
+
+/// Only node 1 has seen the password.
+fn an_exemption_holds_at_another_node_after_its_restart(cluster: &mut Cluster) {
+    cluster.stop(2);
+    cluster.restart(2);
+    throttle_admin(cluster, 2);
+    assert_eq!(log_in(cluster, 2, PASSWORD), 200);
 }
 
 fn only_one_writer_with_the_same_etag_wins(cluster: &Cluster) {
