@@ -161,11 +161,15 @@ impl UserService {
         let throttled = |throttled: Throttled| Reply::throttled(throttled.retry_after);
         let auth = &self.service.auth;
 
-        let request = LoginRequest::new(Claim::SHARED_SECRET, address, VIA).with_api_credentials(secret);
+        let request =
+            LoginRequest::new(Claim::SHARED_SECRET, address, VIA).with_api_credentials(secret);
         let entered = self.service.login_gate.enter(local, request).await;
         let mut attempt = entered.map_err(throttled)?;
         if !auth.verify_secret(local, &mut attempt, secret) {
-            return Err(attempt.fail().await.map_or(Code::NotAuthorised.into(), throttled));
+            return Err(attempt
+                .fail()
+                .await
+                .map_or(Code::NotAuthorised.into(), throttled));
         }
 
         // This node may not have applied a change of the secret yet.

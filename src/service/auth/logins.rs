@@ -210,7 +210,9 @@ impl AuthManager {
     ) -> Result<Result<PasswordCheck, Throttled>, ServiceError> {
         let state = self.backend.read().await?;
         let user = Localpart::parse(name).ok();
-        let login_token = user.as_ref().and_then(|user| login_tokens::find(&state, user, &password));
+        let login_token = user
+            .as_ref()
+            .and_then(|user| login_tokens::find(&state, user, &password));
         if let Some(id) = login_token {
             let secret = ProvedSecret::LoginToken(id);
             return Ok(Ok(self.conclude(&state, name, Verdict::Accepted, secret)));
@@ -262,7 +264,9 @@ impl AuthManager {
     pub fn accept_proof(&self, attempt: &mut Attempt<'_>, proof: &LoginProof) {
         let state = self.backend.local();
         let is_current = |name| proof.check(&state, name).is_ok();
-        if matches!(proof.secret, ProvedSecret::Password) && attempt.username().is_some_and(is_current) {
+        if matches!(proof.secret, ProvedSecret::Password)
+            && attempt.username().is_some_and(is_current)
+        {
             attempt.accept(&state);
         }
     }

@@ -247,7 +247,10 @@ impl LdapManager {
             return check.bad(STEP, says);
         }
         let bound = attempt.compare_slowly(bind(connection, dn, password), |denial| {
- denial.as_ref().is_some_and(|denial| denial.verdict == Verdict::Rejected) });
+            denial
+                .as_ref()
+                .is_some_and(|denial| denial.verdict == Verdict::Rejected)
+        });
         match bound.await {
             Ok(None) if found.user.entry.disabled => {
                 check.bad(

@@ -89,7 +89,9 @@ impl FailureLog {
 
         let (name, cause) = match (user, claim) {
             (Some(user), _) => (user, "the credentials were not accepted"),
-            (None, Claim::Principal(Principal::SharedSecret)) => (SECRET_HOLDER, "wrong secret or key"),
+            (None, Claim::Principal(Principal::SharedSecret)) => {
+                (SECRET_HOLDER, "wrong secret or key")
+            }
             (None, _) => (UNIDENTIFIED, "no such account"),
         };
 

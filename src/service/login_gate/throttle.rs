@@ -308,6 +308,10 @@ mod tests {
         for _ in 0..3 {
             throttle.count_failure(keys(1, Some(7)), None);
         }
-        assert!(throttle.reserve(keys(1, Some(7)), Rule::AllFailures).is_ok());
+        assert!(
+            throttle
+                .reserve(keys(1, Some(7)), Rule::AllFailures)
+                .is_ok()
+        );
     }
 }

@@ -16,8 +16,8 @@ use super::provider::Metadata;
 use super::{OidcManager, SELF_SERVICE_PAGE, SelfService, VerifyError};
 use crate::auth::console_logins::{hash, new_token};
 use crate::backend::Request;
-use crate::oidc_settings::Settings;
 use crate::login_gate::{Claim, LoginRequest};
+use crate::oidc_settings::Settings;
 use crate::{AuditText, Caller, ServiceError};
 
 /// The start of a login.
@@ -144,7 +144,9 @@ impl OidcManager {
     ) -> Result<Completed, LoginError> {
         let gate = &self.login_gate;
         let request = |claim| LoginRequest::new(claim, from, VIA);
-        let entered = gate.enter(&self.backend.local(), request(Claim::Nobody)).await;
+        let entered = gate
+            .enter(&self.backend.local(), request(Claim::Nobody))
+            .await;
         let _attempt = entered.map_err(|throttled| LoginError::Throttled(throttled.retry_after))?;
 
         let result = self.sign_in(callback, from).await;

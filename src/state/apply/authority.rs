@@ -339,7 +339,10 @@ fn scopes(command: &Command, rules: FormatRules) -> Vec<Scope> {
         Command::Sessions(Broadcast(_) | Announce(_)) | Command::Messages(_) => Area::Messages,
         Command::Sessions(_) | Command::Devices(_) => Area::Sessions,
         Command::Properties(_) => Area::Properties,
-        Command::Nodes(_) | Command::Changes(_) | Command::Certificates(_) | Command::KnownNetworks(_) => Area::Cluster,
+        Command::Nodes(_)
+        | Command::Changes(_)
+        | Command::Certificates(_)
+        | Command::KnownNetworks(_) => Area::Cluster,
         Command::PubSub(_) => Area::PubSub,
         Command::Components(_) => Area::Components,
         Command::Federation(_) => Area::Federation,

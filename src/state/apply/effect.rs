@@ -12,9 +12,9 @@ use uuid::Uuid;
 
 use crate::CollectionId::{
     self, Audit, Blocks, Changes, Cleanups, CommunicationRules, Components, Devices, Federation,
-    Files, Groups, Identities, Jobs, Keys, KnownNetworks, Lockouts, LoginTokens, Logins, Messages, Nodes, Private,
-    Properties, PubSub, Rooms, Rosters, Services, Sessions, SharedBookmarks, Undeletions, Users,
-    Vcards, Webhooks,
+    Files, Groups, Identities, Jobs, Keys, KnownNetworks, Lockouts, LoginTokens, Logins, Messages,
+    Nodes, Private, Properties, PubSub, Rooms, Rosters, Services, Sessions, SharedBookmarks,
+    Undeletions, Users, Vcards, Webhooks,
 };
 use crate::audit::NewEntry;
 use crate::blocks::Filtering;
@@ -427,8 +427,17 @@ impl Effect {
             Self::PermissionsGranted { .. } => &[Keys],
             Self::UserLoggedOut(_) => &[Sessions, Logins, Identities],
             Self::DirectoryLockChanged { .. } => &[Lockouts],
-            Self::PasswordChanged(_) => &[Logins, Devices, LoginTokens, Identities, Messages, KnownNetworks],
-            Self::ThrottleLifted(_) | Self::SecretChanged(_) | Self::ComponentDeleted(_) => &[KnownNetworks],
+            Self::PasswordChanged(_) => &[
+                Logins,
+                Devices,
+                LoginTokens,
+                Identities,
+                Messages,
+                KnownNetworks,
+            ],
+            Self::ThrottleLifted(_) | Self::SecretChanged(_) | Self::ComponentDeleted(_) => {
+                &[KnownNetworks]
+            }
             Self::AdminAppointed(_) => &[LoginTokens],
             Self::DelegationRevoked(_) => &[Logins, Keys],
             Self::AdminsChanged { .. } => &[Users, Logins, Keys, LoginTokens],
@@ -475,7 +484,15 @@ impl Effect {
             ],
             Self::MaxAgeChanged(_) => &[Nodes],
             Self::FormatRaised { .. } => &[
-                Properties, Changes, Users, Webhooks, Jobs, Rooms, Audit, Keys, KnownNetworks,
+                Properties,
+                Changes,
+                Users,
+                Webhooks,
+                Jobs,
+                Rooms,
+                Audit,
+                Keys,
+                KnownNetworks,
             ],
             Self::Rewound(_) => &[Audit, Messages, CommunicationRules],
             Self::ServiceNeeded { .. } => &[Services],

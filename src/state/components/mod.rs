@@ -337,7 +337,9 @@ impl Collection for Components {
 
                 let mut output = changed(domain.clone());
                 if is_new && cx.rules().records_known_networks() {
-                    output.effects.push(Effect::SecretChanged(Principal::Component(domain)));
+                    output
+                        .effects
+                        .push(Effect::SecretChanged(Principal::Component(domain)));
                 }
                 Ok(output)
             }

@@ -25,9 +25,9 @@ use serde::{Deserialize, Serialize};
 use self::admins::AdminList;
 pub use self::edit::{Edit, MAX_EDITS};
 use self::key_filter::KeyFilter;
-use super::known_networks::Principal;
 use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
+use super::known_networks::Principal;
 use super::util::text::truncate;
 use super::{
     Collection, Context, Effect, Event, Item, Lookup, LookupResult, Output, ReadSet, Records,
@@ -450,7 +450,9 @@ impl Collection for Properties {
         let secret = value(SHARED_SECRET);
         let mut output = self.apply_command(cx, command)?;
         if cx.rules().records_known_networks() && self.value(SHARED_SECRET) != secret.as_deref() {
-            output.effects.push(Effect::SecretChanged(Principal::SharedSecret));
+            output
+                .effects
+                .push(Effect::SecretChanged(Principal::SharedSecret));
         }
         if cx.rules().guards_retention() && self.max_age() != max_age {
             output

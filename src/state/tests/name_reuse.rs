@@ -45,7 +45,9 @@ fn retention(collection: CollectionId) -> Retention {
         Cleanups => Retention::DuringCleanup,
         Users | Lockouts | Groups | Rosters | Vcards | Sessions | Messages | Properties
         | Private | Blocks | Logins | PubSub | Devices | Files | Identities | Components
-        | Federation | CommunicationRules | SharedBookmarks | KnownNetworks => Retention::UntilAccountEnds,
+        | Federation | CommunicationRules | SharedBookmarks | KnownNetworks => {
+            Retention::UntilAccountEnds
+        }
         // The issuer, for display.
         Keys | Webhooks | Jobs | LoginTokens => Retention::Beyond,
         // The journal of deletions and renames, which expires with the audit log.

@@ -102,11 +102,17 @@ async fn handshake(
     Ok(credentials)
 }
 
-fn registered_credentials(state: &State, domain: Option<&Domain>) -> Result<Credentials, StreamEnd> {
+fn registered_credentials(
+    state: &State,
+    domain: Option<&Domain>,
+) -> Result<Credentials, StreamEnd> {
     if let Some(domain) = domain
         && let Some(component) = state.components.get(domain)
     {
-        return Ok(Credentials { domain: domain.clone(), secret: component.secret.clone() });
+        return Ok(Credentials {
+            domain: domain.clone(),
+            secret: component.secret.clone(),
+        });
     }
 
     let error = StreamError::new(StreamCondition::HostUnknown);

@@ -176,9 +176,18 @@ mod tests {
             logins_per_address: 1,
             ..Xmpp::default()
         });
-        let addresses = ["2001:db8::1", "2001:db8::2", "2001:db8:0:1::1", "::ffff:192.0.2.1", "::ffff:192.0.2.2"];
+        let addresses = [
+            "2001:db8::1",
+            "2001:db8::2",
+            "2001:db8:0:1::1",
+            "::ffff:192.0.2.1",
+            "::ffff:192.0.2.2",
+        ];
 
         let permits = addresses.map(|address| admission.admit(address.parse().ok()));
-        assert_eq!(permits.map(|permit| permit.is_some()), [true, false, true, true, true]);
+        assert_eq!(
+            permits.map(|permit| permit.is_some()),
+            [true, false, true, true, true]
+        );
     }
 }
