@@ -4,7 +4,7 @@ use super::UsedCredential::{Current, Former};
 use super::*;
 use crate::components::{self, Credentials, SharedSecret};
 use crate::testing::{World, arbitrary, name};
-use crate::{lockouts, properties, users};
+use crate::{lockouts, nodes, properties, users};
 
 fn network(number: usize) -> IpAddr {
     IpAddr::from(u32::try_from(number).unwrap().to_be_bytes())
@@ -118,4 +118,22 @@ fn networks_are_bounded_written_once_a_day_and_expire() {
 
     assert_eq!(networks.used(network(0), after(LIFETIME_MS)), Some(Current));
     assert_eq!(networks.used(network(2), after(LIFETIME_MS)), None);
+}
+
+#[test]
+fn the_networks_of_an_upgraded_cluster_are_incomplete_for_one_lifetime() {
+    let raised_from = |format| {
+        let mut state = crate::testing::empty_with_format(format);
+        let raise = nodes::Command::RaiseFormat(formats::NEWEST);
+        let proposal = arbitrary::command(raise.into());
+        let at = proposal.at;
+        state.apply(1, proposal.into());
+
+        let later = Timestamp(at.0 + i64::try_from(LIFETIME_MS).unwrap());
+        [at, later].map(|now| state.known_networks.is_incomplete(now))
+    };
+
+    let first = FormatRules::first_format(FormatRules::records_known_networks);
+    assert_eq!(raised_from(first - 1), [true, false]);
+    assert_eq!(raised_from(formats::OLDEST), [false, false]);
 }

@@ -192,6 +192,31 @@ fn scram_logs_in() {
 }
 
 #[test]
+fn a_throttled_scram_client_can_use_only_a_login_token() {
+    let hash = ScramHash::Sha256;
+    let token = Verifier::derive("token", [[1; 16], [2; 16]], DEFAULT_ITERATIONS);
+    let credentials = ScramCredentials {
+        tokens: vec![(7, token.credential(hash).unwrap().clone())],
+        ..credential(hash).into()
+    };
+
+    let attempt = |password| {
+        let mut login = login();
+        let bare = "n=ann,r=abc";
+        login.receive(&auth("SCRAM-SHA-256", &format!("n,,{bare}")));
+        let challenge = reply_text(&login.credential(credentials.clone(), [9; 18]));
+
+        let proof = prove(hash, password, bare, &challenge, &last("n,,", &challenge));
+        login.receive_throttled(&response(&proof))
+    };
+
+    assert!(matches!(attempt("token"), SaslAction::CheckLockout(_)));
+    for password in ["pencil", "wrong"] {
+        assert_eq!(reply_text(&attempt(password)), "temporary-auth-failure");
+    }
+}
+
+#[test]
 fn plain_logs_in() {
     for message in [
         "\0ann\0pencil",
