@@ -139,6 +139,7 @@ fn values_follow_the_state_of_the_node() {
             },
         )
     };
+    crate::record_network(&node);
     let before = quiet();
     users(&node, &["ann", "bob"]);
     node.client()
