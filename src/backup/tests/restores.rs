@@ -4,7 +4,7 @@
 use hearth_base::clock::{DAY, Timestamp};
 use hearth_base::formats::NEWEST;
 use hearth_state::testing::arbitrary;
-use hearth_state::{Command, Proposal, audit, files, messages};
+use hearth_state::{Command, Proposal, audit, files, messages, undeletions};
 use proptest::prelude::*;
 use proptest::sample::Index;
 
@@ -51,6 +51,11 @@ fn make_realistic(mut proposal: Proposal) -> Option<Proposal> {
     let tombstones = match &mut proposal.command {
         // A random link would break the audit log's hash chain, and a random file has no content.
         Command::Audit(audit::Command::Expire(_)) | Command::Files(files::Command::Add(_)) => {
+            return None;
+        }
+        Command::Undeletions(undeletions::Command::Undelete((new, _)))
+            if matches!(new.object, undeletions::Object::File(_)) =>
+        {
             return None;
         }
         Command::Messages(messages::Command::Retract(one)) => Some(&mut one.tombstones),

@@ -395,7 +395,8 @@ pub mod arbitrary {
             let hash = [7; 32];
             Command::Expire(Link { id, hash })
         });
-        prop_oneof![Just(Command::WriteEntry), expire].boxed()
+        let erase = "ann|bob".prop_map(|name| Command::EraseDetails(crate::testing::name(&name)));
+        prop_oneof![Just(Command::WriteEntry), expire, erase].boxed()
     }
 }
 

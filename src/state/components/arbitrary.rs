@@ -60,6 +60,7 @@ pub fn command() -> BoxedStrategy<crate::Command> {
         3 => (credentials(), endpoint).prop_map(Command::Connect),
         1 => (1..40_u64).prop_map(|serial| Command::Disconnect((domain(), serial))),
         1 => (1..9_u64).prop_map(|last| Command::Dequeue((domain(), last))),
+        1 => (1..40_u64).prop_map(|index| Command::ConfirmCancellations((domain(), (index, 0)))),
     ];
     let message = (1..40_u64, 1..4_u64).prop_map(|(serial, number)| {
         let new = NewMessage {

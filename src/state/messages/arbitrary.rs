@@ -107,7 +107,13 @@ pub fn command() -> BoxedStrategy<Command> {
         Some(Command::Remove(Box::new(Removal { tombstones, room })))
     });
     let post = post().prop_map(|post| Command::Post(Box::new(post)));
-    prop_oneof![4 => send, 1 => retract, 1 => purge, 1 => erase, 2 => restore, 3 => post, 1 => remove].boxed()
+    let release = (0..2_u32).prop_map(|days| {
+        Command::ReleaseRetention(RetentionHold {
+            limits: crate::nodes::ArchiveLimits { days, messages: 9 },
+            until: Timestamp(1_700_604_800_000),
+        })
+    });
+    prop_oneof![4 => send, 1 => retract, 1 => purge, 1 => erase, 2 => restore, 3 => post, 1 => remove, 1 => release].boxed()
 }
 
 #[inline]

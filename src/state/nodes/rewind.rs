@@ -75,7 +75,10 @@ mod tests {
         #![proptest_config(arbitrary::config(64))]
 
         #[test]
-        fn no_id_of_a_lost_history_is_issued_again(lost in arbitrary::proposals(60)) {
+        fn no_id_of_a_lost_history_is_issued_again(mut lost in arbitrary::proposals(60)) {
+            // A history begins with its rewind, and has no further one.
+            lost.retain(|proposal| !matches!(proposal.command, crate::Command::Nodes(Command::RecordRewind(_))));
+
             let mut world = World::with_users(&["ann", "bob"]);
             let mut restored = World { state: world.state.clone() };
             let highest_lost = issued_ids(&mut world, lost.clone()).into_iter().max();

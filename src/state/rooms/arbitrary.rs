@@ -55,8 +55,8 @@ fn user_or_group() -> impl Strategy<Value = UserOrGroup> {
 
 #[inline]
 fn settings() -> impl Strategy<Value = Settings> {
-    (any::<[bool; 4]>(), 0..4_u32, option::of("[a-z]{0,3}")).prop_map(
-        |([persistent, public, members_only, moderated], max_users, text)| Settings {
+    (any::<[bool; 5]>(), 0..4_u32, option::of("[a-z]{0,3}")).prop_map(
+        |([persistent, public, members_only, moderated, log_enabled], max_users, text)| Settings {
             natural_name: text.clone().map(Into::into),
             password: text.map(Password::new),
             max_users,
@@ -64,6 +64,7 @@ fn settings() -> impl Strategy<Value = Settings> {
             public,
             members_only,
             moderated,
+            log_enabled,
             registration_enabled: public,
             login_restricted_to_nickname: moderated,
             can_change_nickname: persistent,
@@ -158,6 +159,7 @@ pub fn command() -> BoxedStrategy<Command> {
             let past = Some(ImportedRoomState { subject, nicks: vec![(user, nick)] });
             Command::Define(Box::new(Definition { imported: past, ..definition }))
         }),
+        1 => (address(), serial()).prop_map(Command::Evict),
         1 => address().prop_map(|address| Command::Retire(vec![address])),
         2 => (address(), user(), pubsub::arbitrary::revision()).prop_map(|(address, by, revision)| {
             Command::SetVcard(NewVcard { address, by, revision: revision.into() })

@@ -33,6 +33,12 @@ pub fn command(command: Command) -> Proposal {
     with_id(command, 0, false)
 }
 
+/// A proposal of `command` with an audit entry.
+#[cfg(test)]
+pub(crate) fn audited(command: Command, id: u128) -> Proposal {
+    with_id(command, id, true)
+}
+
 fn with_id(command: Command, id: u128, audited: bool) -> Proposal {
     let entry = NewEntry {
         username: "root".into(),
@@ -87,11 +93,12 @@ pub(crate) fn any_command() -> BoxedStrategy<Command> {
         1 => crate::components::arbitrary::command(),
         1 => crate::federation::arbitrary::command(),
         2 => job().prop_map(Command::Jobs),
-        1 => names().prop_map(|name| Command::Cleanups(cleanups::Command::Continue(name))),
+        1 => cleanup().prop_map(Command::Cleanups),
         1 => files::arbitrary::command().prop_map(Command::Files),
         1 => certificate().prop_map(Command::Certificates),
         1 => crate::communication_rules::arbitrary::command().prop_map(Command::CommunicationRules),
         1 => crate::shared_bookmarks::arbitrary::command().prop_map(Command::SharedBookmarks),
+        1 => crate::undeletions::arbitrary::command().prop_map(Command::Undeletions),
     ]
     .boxed()
 }
@@ -306,7 +313,7 @@ pub(crate) fn proposal() -> impl Strategy<Value = Proposal> {
 }
 
 /// Makes the start of a summary a personal detail of Ann.
-fn personal_details() -> audit::PersonalDetails {
+pub(crate) fn personal_details() -> audit::PersonalDetails {
     let span = audit::Span {
         accounts: vec![name("ann")],
         field: audit::Field::Summary,
@@ -434,6 +441,7 @@ fn user() -> impl Strategy<Value = users::Command> {
         1 => (names(), prop::option::of(verifier())).prop_map(|(username, verifier)| {
             users::Command::CacheCredentials(users::VerifiedPassword { username, password_changed: "1".into(), verifier, outdated: None })
         }),
+        1 => (names(), verifier()).prop_map(users::Command::ForgetCredentials),
     ]
 }
 
@@ -551,6 +559,18 @@ fn certificate() -> impl Strategy<Value = certificates::Command> {
     prop_oneof![
         3 => "[ab]".prop_map(set),
         1 => Just(certificates::Command::Delete),
+    ]
+}
+
+#[inline]
+fn cleanup() -> impl Strategy<Value = cleanups::Command> {
+    let key = crate::issuer::KeyId {
+        name: "portal".into(),
+        created: Timestamp(1_700_000_000_000),
+    };
+    prop_oneof![
+        names().prop_map(cleanups::Command::Continue),
+        Just(cleanups::Command::ContinueRevocation(key)),
     ]
 }
 

@@ -2,6 +2,8 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 pub mod arbitrary;
+#[cfg(test)]
+pub(crate) mod kinds;
 pub(crate) mod world;
 
 #[cfg(test)]

@@ -2,8 +2,8 @@
 //!
 //! They prove that stored bytes keep their meaning. Each line has the bytes in hexadecimal,
 //! followed by a human-readable description that no test reads, so names can change. Each format
-//! has its own directory, and the files of a released format never change. `cargo test --lib --
-//! --ignored write_golden` writes the files of the newest format.
+//! has its own directory, and the files of a released format never change. `make test-one
+//! T=write_golden` writes the files of the newest format.
 
 use std::collections::BTreeMap;
 
@@ -24,6 +24,7 @@ struct Golden {
     log: &'static str,
     records: &'static str,
     audit: &'static str,
+    cases: &'static str,
 }
 
 macro_rules! golden {
@@ -33,6 +34,7 @@ macro_rules! golden {
             log: include_str!(concat!("golden/", $format, "/log.txt")),
             records: include_str!(concat!("golden/", $format, "/records.txt")),
             audit: include_str!(concat!("golden/", $format, "/audit.txt")),
+            cases: include_str!(concat!("golden/", $format, "/cases.txt")),
         }
     };
 }
@@ -77,6 +79,14 @@ fn replay(format: u8, log: &[Vec<u8>]) -> (State, Vec<Vec<u8>>) {
 pub(super) fn released_states() -> impl Iterator<Item = State> {
     let released = ALL.into_iter().filter(|golden| golden.format < UNRELEASED);
     released.map(|golden| replay(golden.format, &bytes(golden.log)).0)
+}
+
+/// The [golden cases](super::cases) of a format.
+pub(super) fn cases(format: u8) -> &'static str {
+    ALL.iter()
+        .find(|golden| golden.format == format)
+        .unwrap()
+        .cases
 }
 
 fn records(format: u8, state: &State) -> Vec<Vec<u8>> {
@@ -319,4 +329,5 @@ fn write_golden() {
     );
     let summary = |bytes: &Vec<u8>| line(bytes, &Entry::decode(bytes).unwrap().text.summary);
     write("audit.txt", audit.iter().map(summary).collect());
+    write("cases.txt", vec![super::cases::record(UNRELEASED)]);
 }

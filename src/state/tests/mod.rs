@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod authority;
+mod cases;
 mod formats;
 mod golden;
 mod limits;
@@ -101,7 +102,12 @@ proptest! {
                 prop_assert_eq!(records(&before), records(&state));
                 prop_assert!(applied.events.is_empty() && applied.table.is_empty());
             } else if proposal.audit.is_some() {
-                prop_assert_eq!(state.audit.last(), before.audit.last() + 1);
+                // After a rewind, the ids continue from a higher number.
+                let is_rewind = matches!(proposal.command, crate::Command::Nodes(crate::nodes::Command::RecordRewind(_)));
+                match is_rewind {
+                    true => prop_assert_eq!(state.audit.count(), before.audit.count() + 1),
+                    false => prop_assert_eq!(state.audit.last(), before.audit.last() + 1),
+                }
             }
         }
     }

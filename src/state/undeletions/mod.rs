@@ -8,6 +8,8 @@
 //! The [`Journal`] tells the proposer what has happened since the backup, with a [`Tombstone`] for each deletion.
 
 mod access;
+#[cfg(any(test, feature = "testing"))]
+pub mod arbitrary;
 pub(crate) mod journal;
 mod legacy_formats;
 mod link;

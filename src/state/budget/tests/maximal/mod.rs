@@ -16,9 +16,9 @@ use std::sync::LazyLock;
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::{RngAlgorithm, TestRng, TestRunner};
-use serde_json::{Value, json};
 
 use super::*;
+use crate::testing::kinds::{every_kind, kind};
 
 /// Both exceed the budget, so that the budget or the state sets the limit.
 const COUNT_MAX: usize = 16 << 10;
@@ -44,6 +44,7 @@ const FIXED_SIZE: &str = "Audit::WriteEntry Audit::Expire Audit::BeginImport Aud
     Messages::Purge Messages::UnlistBefore CommunicationRules::Update CommunicationRules::Delete SharedBookmarks::Delete \
     Nodes::AcceptLoss Nodes::PinLeader Nodes::SetZone Nodes::PinState Nodes::RaiseFormat Nodes::RecordBackup Nodes::SetRetention Properties::SetAdminRole PubSub::Unsubscribe \
     Nodes::AddSilence Nodes::EndSilence \
+    Messages::Push::Enable Messages::Push::Disable Messages::Push::Delete Messages::Push::Wake \
     Nodes::BeginMaintenance Nodes::EndMaintenance Rooms::Revoke Rooms::Expire Rooms::ExpireLostOccupants Rosters::Remove \
     Sessions::Open Sessions::Detach Sessions::Resume Sessions::SetCarbons Sessions::Replace \
     Sessions::CloseReplaced Sessions::Move Sessions::CloseUnreachable \
@@ -169,28 +170,6 @@ fn populated() -> LargeState {
     fixture
 }
 
-/// The command's collection and variant, such as `Users::Create`.
-fn kind(command: &Command) -> String {
-    let text = format!("{command:?}");
-    let mut names = text.split(|c: char| !c.is_alphanumeric());
-    format!("{}::{}", names.next().unwrap(), names.next().unwrap())
-}
-
-/// All command kinds, taken from the variants that serde lists when it rejects an unknown one.
-fn every_kind() -> BTreeSet<String> {
-    let variants = |unknown: Value| -> Vec<String> {
-        let error = serde_json::from_value::<Command>(unknown).unwrap_err();
-        let error = error.to_string();
-        let quoted = error.split('`').skip(3).step_by(2);
-        quoted.map(String::from).collect()
-    };
-    let kinds = |collection: String| {
-        let commands = variants(json!({ collection.as_str(): "?" })).into_iter();
-        commands.map(move |command| format!("{collection}::{command}"))
-    };
-    variants(json!("?")).into_iter().flat_map(kinds).collect()
-}
-
 fn seeded_runner() -> TestRunner {
     let seed: u64 = std::env::var("HEARTH_TEST_SEED").map_or(0, |seed| seed.parse().unwrap());
     println!("HEARTH_TEST_SEED={seed}");
@@ -302,7 +281,7 @@ fn every_kind_of_command_is_maximised_or_has_a_fixed_size() {
     };
     let built = [builders(), removals()].concat().into_iter();
     let mut covered: BTreeSet<_> = built.map(|build| kind(&build(input))).collect();
-    covered.extend(FIXED_SIZE.split_whitespace().map(String::from));
+    covered.extend(FIXED_SIZE.split_whitespace());
     let all = every_kind();
     let differences: Vec<_> = all.symmetric_difference(&covered).collect();
     assert!(differences.is_empty(), "{differences:?}");
