@@ -81,14 +81,14 @@ struct LastLogin {
 }
 
 impl LastLogin {
-    fn is_fresh(&self, now: Timestamp) -> bool {
-        self.credential == UsedCredential::Current && is_within(REFRESH_MS, self.at, now)
+    fn is_fresh(&self, at: Timestamp) -> bool {
+        self.credential == UsedCredential::Current && is_within(REFRESH_MS, self.at, at)
     }
 }
 
 /// A time in the future comes from a wrong clock, and must expire too.
-fn is_within(span_ms: u64, then: Timestamp, now: Timestamp) -> bool {
-    now.0.abs_diff(then.0) < span_ms
+fn is_within(span_ms: u64, then: Timestamp, at: Timestamp) -> bool {
+    at.0.abs_diff(then.0) < span_ms
 }
 
 /// The networks of one principal, in order.
@@ -109,37 +109,37 @@ impl Networks {
     }
 
     /// The credential that this network has recently logged in with.
-    pub fn used(&self, network: IpAddr, now: Timestamp) -> Option<UsedCredential> {
+    pub fn used(&self, network: IpAddr, at: Timestamp) -> Option<UsedCredential> {
         let login = self.get(network)?;
-        is_within(LIFETIME_MS, login.at, now).then_some(login.credential)
+        is_within(LIFETIME_MS, login.at, at).then_some(login.credential)
     }
 
     /// Whether a login from this network is recorded, and needs no refresh yet.
-    pub fn is_fresh(&self, network: IpAddr, now: Timestamp) -> bool {
-        self.get(network).is_some_and(|login| login.is_fresh(now))
+    pub fn is_fresh(&self, network: IpAddr, at: Timestamp) -> bool {
+        self.get(network).is_some_and(|login| login.is_fresh(at))
     }
 
     /// Whether [`Self::record`] would change anything. A fresh network is never evicted, because more clients
     /// than there is room for would otherwise cause a write with every request.
-    pub fn is_due(&self, principal: &Principal, network: IpAddr, now: Timestamp) -> bool {
+    pub fn is_due(&self, principal: &Principal, network: IpAddr, at: Timestamp) -> bool {
         match self.get(network) {
-            Some(login) => !login.is_fresh(now),
+            Some(login) => !login.is_fresh(at),
             None if self.0.len() < principal.max_networks() => true,
-            None => self.0.iter().any(|login| !login.is_fresh(now)),
+            None => self.0.iter().any(|login| !login.is_fresh(at)),
         }
     }
 
     /// Records a login with the current credential, if that is due. Returns whether it was.
-    pub fn record(&mut self, principal: &Principal, network: IpAddr, now: Timestamp) -> bool {
-        if !self.is_due(principal, network, now) {
+    pub fn record(&mut self, principal: &Principal, network: IpAddr, at: Timestamp) -> bool {
+        if !self.is_due(principal, network, at) {
             return false;
         }
 
         let logins = Arc::make_mut(&mut self.0);
-        logins.retain(|login| login.network != network && is_within(LIFETIME_MS, login.at, now));
+        logins.retain(|login| login.network != network && is_within(LIFETIME_MS, login.at, at));
 
         if logins.len() >= principal.max_networks() {
-            let stale = logins.iter().filter(|login| !login.is_fresh(now));
+            let stale = logins.iter().filter(|login| !login.is_fresh(at));
             let oldest = stale.min_by_key(|login| login.at).copied();
             logins.retain(|login| Some(*login) != oldest);
         }
@@ -147,7 +147,7 @@ impl Networks {
         let position = logins.partition_point(|login| login.network < network);
         let login = LastLogin {
             network,
-            at: now,
+            at,
             credential: UsedCredential::Current,
         };
         logins.insert(position, login);
@@ -214,9 +214,9 @@ impl KnownNetworks {
     }
 
     /// Whether networks that have logged in recently may be missing, because that was before the upgrade.
-    pub fn is_incomplete(&self, now: Timestamp) -> bool {
+    pub fn is_incomplete(&self, at: Timestamp) -> bool {
         let upgraded = self.header.upgraded;
-        upgraded.is_some_and(|at| is_within(LIFETIME_MS, at, now))
+        upgraded.is_some_and(|at| is_within(LIFETIME_MS, at, at))
     }
 
     fn replace_credential(&mut self, principal: &Principal) {
