@@ -15,6 +15,7 @@ from harness.certificates import Issued
 from harness.node import Node
 from harness.xmpp.client import Raw
 from tools.callers.recorder import Recorder
+from tools.callers.variables import Origin
 
 FOREIGN_CURSOR = "a00000-1"
 
@@ -89,6 +90,21 @@ def _tapped(recorder: Recorder) -> Iterator[None]:
         yield
 
 
+def _replace_log_positions(recorder: Recorder) -> None:
+    """The tour takes a log index from the cluster's status. It is too short to be recognised by its value."""
+    status = None
+    for step in recorder.steps:
+        request = step.get("request", "")
+        if request == "GET /hearth/v1/cluster" and step["type"] == "application/json":
+            status = step
+        elif request == "GET /hearth/v1/backup/log" and "query" in step:
+            cluster, index = step["query"]["after"].split(":")
+            name = recorder.variables.save(Origin(status, ["applied"], int(index)))
+            step["query"]["after"] = f"{cluster}:${{{name}}}"
+        elif request.startswith("PUT /hearth/v1/backup/followers/") and (index := step["json"]["archivedIndex"]):
+            step["json"]["archivedIndex"] = {"$": recorder.variables.save(Origin(status, ["applied"], index))}
+
+
 def record(recorder: Recorder) -> None:
     with _tapped(recorder):
         api_tour.main()
@@ -96,6 +112,7 @@ def record(recorder: Recorder) -> None:
     # The tour ends by killing a second node. What the last one then reports depends on when it notices.
     kills = [index for index, step in enumerate(recorder.steps) if "kill" in step]
     del recorder.steps[kills[1] :]
+    _replace_log_positions(recorder)
 
     for step in recorder.steps:
         # The tour derives the cursor of another cluster from its own.

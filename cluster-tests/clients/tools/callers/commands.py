@@ -212,6 +212,7 @@ def keys(hearth: Shell) -> None:
     hearth.plain("key create bot --scope chat:write --expires never --account ann")
     hearth.both("key edit portal --scope users:read")
     key = hearth.both("key rotate portal --overlap=1h")["key"]
+    hearth.both("key takeover portal")
     hearth.both("key list")
     hearth.both("key show portal")
     hearth.both("key self", environment={"HEARTH_URL": "${url}", "HEARTH_API_SECRET": str(key)})

@@ -12,7 +12,7 @@ from tools.callers.shell import Shell
 def node(recorder: Recorder) -> None:
     hearth = Shell(recorder)
     hearth.prepare(start=1, config="")
-    for part in (imports, backups, local_commands, stopped_node):
+    for part in (imports, backups, continuous_backup, manifests, local_commands, stopped_node):
         part(hearth)
 
 
@@ -71,6 +71,30 @@ def backups(hearth: Shell) -> None:
     hearth.plain("restore hearth.backup --data-dir restored", environment={})
 
 
+def continuous_backup(hearth: Shell) -> None:
+    # A follower never ends, and begins with a base backup.
+    for line in ("backup follow archive --keep-days=7", "backup follow second-archive --json"):
+        hearth.plain(line, stop_after="stored a base backup")
+
+    position = {"cluster": hearth.get("/cluster")["clusterId"], "target": "s3://backups/chat", "archivedIndex": None}
+    for follower in ("first", "second"):
+        url = f"{hearth.recorder.player.nodes[0].url}/hearth/v1/backup/followers/{follower}"
+        assert hearth.recorder.request("PUT", url, json=position).ok
+    hearth.both("backup followers")
+    hearth.plain("backup retire first")
+    hearth.json("backup retire second")
+
+
+def manifests(hearth: Shell) -> None:
+    hearth.plain("manifest export --only groups,rooms")
+
+    hearth.prepare(file="chat.yaml", text="groups:\n  Drivers:\n    description: On the road\n")
+    hearth.plain("manifest diff chat.yaml", status=8)
+    hearth.plain("manifest apply chat.yaml --dry-run")
+    hearth.plain("manifest apply chat.yaml --prune --yes")
+    hearth.plain("manifest diff chat.yaml")
+
+
 def local_commands(hearth: Shell) -> None:
     hearth.both("health --url ${url} --ready")
     hearth.both("health --url ${url} --part deadlock")
@@ -96,6 +120,7 @@ def cluster(recorder: Recorder) -> None:
     hearth.both("cluster next --wait")
     for line in ("status", "nodes --checksum", "workers", "history --range 1h", "incidents --range 7d", "test-notification"):
         hearth.both(f"cluster {line}")
+    hearth.both("cluster accept-tolerance")
     hearth.both("cluster report report.tar.gz --force")
 
     for line in ("compact", "scrub", "losses", "accept-loss --yes", "retention", "confirm-retention --yes", "discard-unarchived --yes"):

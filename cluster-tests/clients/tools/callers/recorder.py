@@ -22,6 +22,8 @@ RESPONSE_HEADERS = ("ETag", "Link", "Location", "RateLimit", "X-Hearth-Applied")
 # The values for which a caller polls. All other polling waits for a status or a field.
 AWAITED = {"state": "done"}
 
+MERGE_PATCH = "application/merge-patch+json"
+
 # What callers send in place of no body: `curl -d ''`, a client that always sets the media type, and generated clients.
 EMPTY_BODIES = (
     ("application/x-www-form-urlencoded", ""),
@@ -96,14 +98,21 @@ class Recorder:
     def _send_variants(self, original: Step) -> None:
         """Repeats a request as other callers would send it, and records the variants that succeed."""
         operation = self.surface.operation_of(original)
-        if not operation or not set(original.get("headers", {})) <= {"Prefer"}:
+        if not operation:
             return
 
+        # A merge patch can be repeated without its precondition.
         forms = self.surface.operations[operation]
+        is_merge_patch = f"takes {MERGE_PATCH}" in forms
+        if not (is_merge_patch or set(original.get("headers", {})) <= {"Prefer"}):
+            return
+
         target = {key: original[key] for key in ("request", "query", "node") if key in original}
         variants: list[Step] = []
         if operation.startswith("GET") and original.get("type") == "application/json" and "gives application/xml" in forms:
             key, variants = json.dumps([target, original["fields"]]), [target | {"headers": {"Accept": "application/xml"}}]
+        elif is_merge_patch:
+            key, variants = operation, [target | {"headers": {"Content-Type": MERGE_PATCH}, "json": original["json"]}]
         elif operation.startswith(("POST", "PUT")) and "takes nothing" in forms:
             key, variants = operation, [target | {"headers": {"Content-Type": kind}, "text": text} for kind, text in EMPTY_BODIES]
             if "json" in original:

@@ -13,7 +13,7 @@ from upgrade.callers.recording import Step
 
 # The fields whose values the server generates, anywhere in a body and only at its top.
 GENERATED = {"id", "nodeID", "url"}
-GENERATED_AT_TOP = {"next", "key", "nodeId"}
+GENERATED_AT_TOP = {"next", "key", "nodeId", "clusterId"}
 # The query parameters and the fields of requests that can hold a numeric id.
 ID_INPUTS = {"id", "node", "to"}
 # A value of this length is recognised within a text. A shorter one must be a whole path segment, argument or id input.
@@ -65,7 +65,10 @@ class Variables:
 
     def _name(self, text: str) -> str:
         """Has the call that returned this value save it."""
-        origin = self.origins[text]
+        return self.save(self.origins[text])
+
+    def save(self, origin: Origin) -> str:
+        """Has a call save a value of its response, and returns the name of the variable."""
         saved = origin.step.setdefault("save", {})
         if name := next((name for name, path in saved.items() if path == origin.path), None):
             return name

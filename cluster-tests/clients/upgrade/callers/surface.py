@@ -49,7 +49,7 @@ class Surface:
                 yield f"{command} --json"
 
         if "request" in step and step["status"] < 300 and (operation := self.operation_of(step)):
-            takes = "application/json" if "json" in step else step.get("headers", {}).get("Content-Type", "").partition(";")[0]
+            takes = step.get("headers", {}).get("Content-Type", "application/json" if "json" in step else "").partition(";")[0]
             action = (step.get("query") or dict(urllib.parse.parse_qsl(step.get("text", "")))).get("type")
             forms = (f"takes {takes or 'nothing'}", f"gives {step.get('type')}", f"type={action}")
             yield from (operation, *(f"{operation} {form}" for form in forms))
