@@ -216,7 +216,7 @@ impl KnownNetworks {
     /// Whether networks that have logged in recently may be missing, because that was before the upgrade.
     pub fn is_incomplete(&self, at: Timestamp) -> bool {
         let upgraded = self.header.upgraded;
-        upgraded.is_some_and(|at| is_within(LIFETIME_MS, at, at))
+        upgraded.is_some_and(|upgraded| is_within(LIFETIME_MS, upgraded, at))
     }
 
     fn replace_credential(&mut self, principal: &Principal) {
