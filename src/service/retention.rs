@@ -261,14 +261,16 @@ impl RetentionManager {
 
     /// Returns the limits that it has applied.
     async fn expire(&self, kind: Kind) -> Result<Limits, ServiceError> {
+        // Until it is recorded, a day in which the leader could not do so looks like a jump.
+        self.backend.read().await?;
+        self.backend.cluster.record_time().await?;
+
         let agreed = match kind {
             Kind::Archive => self.update_archive_limits().await?,
             _ => ArchiveLimits::default(),
         };
         // A new leader may not have applied the current limits yet, and asking the members takes time.
         self.backend.read().await?;
-        // Until then, a day in which the leader could not record the time looks like a jump.
-        self.backend.cluster.record_time().await?;
 
         let state = self.backend.local();
         let archive = state

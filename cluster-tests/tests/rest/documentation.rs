@@ -214,10 +214,16 @@ fn check_examples(node: &Node, document: &str, left_out: &[&str]) {
         assert_eq!(response.status, *status, "{what}");
         if let Some(dry_run_response) = dry_run_response {
             assert_eq!(dry_run_response.status, *status, "{what}");
-            // Secrets and the times of a silence differ on every request.
-            let varies = ["/keys", "/webhooks", "/logins", "/silences"]
-                .iter()
-                .any(|part| path.contains(part));
+            // Secrets, the times of a silence and the confirmed time differ on every request.
+            let varies = [
+                "/keys",
+                "/webhooks",
+                "/logins",
+                "/silences",
+                "/cluster/time",
+            ]
+            .iter()
+            .any(|part| path.contains(part));
             assert!(dry_run_response.body == response.body || varies, "{what}");
         }
     }
