@@ -6,6 +6,7 @@
 //! config                  the configuration of a node
 //! telemetry               logging, request tracing, metrics and health checks
 //! worker, system          background tasks; TCP listeners and uptime
+//! port_probe              tests whether one of the node's own ports answers
 //! threads                 a reserve for when no thread can be started
 //! scheduling_delay        how long the process waits for a CPU
 //! panics, sync            which panics end only a connection; locks
@@ -38,6 +39,7 @@ pub mod iso_date;
 pub mod jid;
 pub mod memory;
 pub mod panics;
+pub mod port_probe;
 pub mod position;
 pub mod scheduling_delay;
 pub mod scopes;

@@ -84,6 +84,10 @@ impl FileServer {
         };
         let FileListener { socket, address } = listener;
         let listener = Listener::Encrypted(socket, service.certificates.source(Purpose::Xmpp));
+        let listeners = service.cluster.listeners();
+        let watched = listeners.watch_http(&["files.listen"], &listener, &settings.connections);
+        watched.map_err(FileServerError::Start)?;
+
         let service = Arc::new(FileHttpService(Arc::clone(service)));
         let server = hearth_http::Server::start("files", listener, vec![service], settings);
         let server = server.map_err(FileServerError::Start)?;

@@ -1,4 +1,7 @@
-//! Closes idle connections.
+//! Tracks the connections of a server: closes idle ones, and keeps a reserve beyond the limit.
+//!
+//! A connection that waits in the listen backlog gets no answer, so a load balancer would take a full node for a dead one.
+//! With a reserve, a few more connections are accepted, which get an answer to a probe, or else 503.
 //!
 //! actix-http has timeouts for the head of a request, but none for a client that reads no response, which
 //! could hold every connection open. Each connection is therefore also watched here. One that is
@@ -8,17 +11,27 @@ use std::any::Any;
 use std::net::{Shutdown, TcpStream};
 use std::os::fd::AsFd;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
 use actix_web::dev::Extensions;
 use actix_web::rt::net::TcpStream as Socket;
 use hearth_base::sync::Mutex;
 use hearth_base::telemetry::metrics::Bound;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::timeout;
 use tokio_rustls::server::TlsStream;
 
 /// How often to check for idle connections.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// How many connections beyond the limit are accepted. Each ends after one response.
+const RESERVE: usize = 32;
+/// How long one of them may take to send its request.
+const RESERVE_IDLE_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long its request waits for another connection to close, so that a burst is served.
+const SLOT_TIMEOUT: Duration = Duration::from_secs(1);
+/// For this long after a refusal no request waits, because waiting requests would hold the reserve.
+const OVERLOAD_PERIOD: Duration = Duration::from_secs(3);
 
 /// An open connection.
 #[derive(Debug)]
@@ -28,16 +41,38 @@ pub(crate) struct Connection {
     last_active: Mutex<Instant>,
     /// Requests being served, including streaming responses.
     serving: AtomicUsize,
-    open: Arc<AtomicUsize>,
-}
-
-impl Drop for Connection {
-    fn drop(&mut self) {
-        self.open.fetch_sub(1, Ordering::Relaxed);
-    }
+    /// Unset while the connection is beyond the limit.
+    slot: OnceLock<OwnedSemaphorePermit>,
+    limit: Arc<Limit>,
 }
 
 impl Connection {
+    /// Whether the connection is within the limit. It takes a slot that has become free.
+    pub(crate) fn has_slot(&self) -> bool {
+        if self.slot.get().is_none()
+            && let Ok(slot) = Arc::clone(&self.limit.slots).try_acquire_owned()
+        {
+            self.slot.get_or_init(|| slot);
+        }
+
+        // Without a reserve, actix enforces the limit, which it rounds up for each worker.
+        self.slot.get().is_some() || self.limit.reserve == 0
+    }
+
+    /// Waits briefly for a slot. Without one, the request must be refused.
+    pub(crate) async fn wait_for_slot(&self) -> bool {
+        if !self.limit.is_overloaded() {
+            let slot = Arc::clone(&self.limit.slots).acquire_owned();
+            if let Ok(Ok(slot)) = timeout(SLOT_TIMEOUT, slot).await {
+                self.slot.get_or_init(|| slot);
+                return true;
+            }
+        }
+
+        *self.limit.last_refusal.lock() = Some(Instant::now());
+        false
+    }
+
     /// Keeps the connection open until the guard is dropped, however long the response takes.
     pub(crate) fn serve(self: &Arc<Self>) -> ServingGuard {
         self.serving.fetch_add(1, Ordering::Relaxed);
@@ -50,6 +85,11 @@ impl Connection {
     }
 
     fn is_idle(&self, idle_timeout: Duration) -> bool {
+        let idle_timeout = match self.has_slot() {
+            true => idle_timeout,
+            false => RESERVE_IDLE_TIMEOUT,
+        };
+
         let last_active = *self.last_active.lock();
         self.serving.load(Ordering::Relaxed) == 0 && last_active.elapsed() > idle_timeout
     }
@@ -66,27 +106,67 @@ impl Drop for ServingGuard {
     }
 }
 
+#[derive(Debug)]
+struct Limit {
+    max: usize,
+    reserve: usize,
+    slots: Arc<Semaphore>,
+    last_refusal: Mutex<Option<Instant>>,
+}
+
+impl Limit {
+    fn is_overloaded(&self) -> bool {
+        let last_refusal = *self.last_refusal.lock();
+        last_refusal.is_some_and(|at| at.elapsed() < OVERLOAD_PERIOD)
+    }
+}
+
 /// The open connections of a server.
 #[derive(Clone, Debug)]
 pub struct Connections {
     list: Arc<Mutex<Vec<Weak<Connection>>>>,
-    open: Arc<AtomicUsize>,
-    pub(super) max: usize,
+    limit: Arc<Limit>,
 }
 
 impl Connections {
-    /// Allows `max` connections at a time.
+    /// Allows `max` connections at a time. Further ones wait in the listen backlog.
     pub fn new(max: usize) -> Self {
+        Self::limited(max, 0)
+    }
+
+    /// Allows `max` connections at a time. Further ones get an answer only to a [probe](crate::HttpService::is_probe).
+    pub fn with_reserve(max: usize) -> Self {
+        Self::limited(max, RESERVE)
+    }
+
+    fn limited(max: usize, reserve: usize) -> Self {
+        let max = max.min(Semaphore::MAX_PERMITS);
+        let limit = Limit {
+            max,
+            reserve,
+            slots: Arc::new(Semaphore::new(max)),
+            last_refusal: Mutex::default(),
+        };
+
         Self {
             list: Arc::default(),
-            open: Arc::default(),
-            max,
+            limit: Arc::new(limit),
         }
     }
 
-    /// How many are open.
+    /// How many are open within the limit.
     pub fn open(&self) -> usize {
-        self.open.load(Ordering::Relaxed)
+        self.limit.max - self.limit.slots.available_permits()
+    }
+
+    /// Whether the limit is reached, or has just caused a refusal.
+    pub fn is_full(&self) -> bool {
+        self.open() == self.limit.max || self.limit.is_overloaded()
+    }
+
+    /// How many the server accepts, including the reserve.
+    pub(super) fn capacity(&self) -> usize {
+        self.limit.max + self.limit.reserve
     }
 
     /// Adds a new connection; its requests find it in `data`.
@@ -95,15 +175,18 @@ impl Connections {
         let socket = io.downcast_ref().or(encrypted.map(|io| io.get_ref().0));
         let socket = socket.and_then(|io: &Socket| io.as_fd().try_clone_to_owned().ok());
         let Some(socket) = socket else { return };
-        if self.open.fetch_add(1, Ordering::Relaxed) + 1 >= self.max {
-            Bound::Connections.hit();
-        }
+
         let connection = Arc::new(Connection {
             socket: socket.into(),
             last_active: Mutex::new(Instant::now()),
             serving: AtomicUsize::new(0),
-            open: Arc::clone(&self.open),
+            slot: OnceLock::new(),
+            limit: Arc::clone(&self.limit),
         });
+        if !connection.has_slot() || self.open() == self.limit.max {
+            Bound::Connections.hit();
+        }
+
         self.list.lock().push(Arc::downgrade(&connection));
         data.insert(connection);
     }

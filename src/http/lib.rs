@@ -11,7 +11,7 @@
 //! forwarded       what a trusted proxy says about the requested URL
 //! tls             the node's certificates: loading, reloading, precedence and expiry
 //! local           the Unix socket, authenticated by peer credentials
-//! connections     closes idle connections
+//! connections     closes idle connections; the connection limit and its reserve for probes
 //! body, reading   request and response bodies; reading one within size and time limits
 //! body_budget     reads bodies from parties that have not logged in, within the memory budget
 //! stream          rewrites bytes between the socket and the HTTP parser
@@ -40,6 +40,7 @@ mod thread;
 pub mod tls;
 pub mod trust;
 
+use actix_web::http::header;
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 pub use body_budget::{has_body, read_anonymous, reserve_body};
@@ -61,6 +62,19 @@ pub trait HttpService: Send + Sync {
     fn serves(&self, path: &str) -> bool;
 
     fn handle(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse>;
+
+    /// Whether this path monitors the node, so that it is served even at the connection limit.
+    fn is_probe(&self, _path: &str) -> bool {
+        false
+    }
+
+    /// The response to any other request beyond that limit.
+    fn overloaded(&self, _request: &HttpRequest) -> HttpResponse {
+        HttpResponse::ServiceUnavailable()
+            .insert_header((header::RETRY_AFTER, "1"))
+            .content_type("text/plain")
+            .body("This node has too many connections.")
+    }
 
     /// The response to a request whose handler has panicked.
     fn internal_error(&self, _request: &HttpRequest) -> HttpResponse {

@@ -23,6 +23,7 @@ use actix_web::web::Payload;
 use actix_web::{App, FromRequest, HttpRequest, HttpResponse};
 use futures_util::FutureExt;
 use hearth_base::panics::{self, contain};
+use hearth_base::port_probe;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::server::TlsStream;
 
@@ -72,17 +73,21 @@ pub enum Listener {
 }
 
 impl Listener {
-    /// The address of the first TCP port.
+    /// The address of each TCP port, and whether it has TLS.
     ///
     /// # Errors
-    /// The listener has no TCP port.
-    pub fn local_addr(&self) -> io::Result<SocketAddr> {
-        let no_port = || Err(io::Error::other("the listener has no TCP port"));
-        match self {
-            Self::Port(port) | Self::Encrypted(port, _) => port.local_addr(),
-            Self::Socket(_) => no_port(),
-            Self::Several(all) => all.first().map_or_else(no_port, Self::local_addr),
-        }
+    /// The operating system does not report an address.
+    pub fn ports(&self) -> io::Result<Vec<(SocketAddr, bool)>> {
+        Ok(match self {
+            Self::Port(port) => vec![(port.local_addr()?, false)],
+            Self::Encrypted(port, _) => vec![(port.local_addr()?, true)],
+            Self::Socket(_) => Vec::new(),
+            Self::Several(all) => all
+                .iter()
+                .map(Self::ports)
+                .collect::<io::Result<Vec<_>>>()?
+                .concat(),
+        })
     }
 }
 
@@ -143,7 +148,11 @@ impl Server {
 }
 
 fn listen(listener: Listener, services: Services, settings: Settings) -> io::Result<dev::Server> {
-    let per_worker = settings.connections.max.div_ceil(settings.workers).max(1);
+    let per_worker = settings
+        .connections
+        .capacity()
+        .div_ceil(settings.workers)
+        .max(1);
     let server = dev::Server::build()
         .workers(settings.workers)
         .max_concurrent_connections(per_worker)
@@ -170,10 +179,7 @@ fn add_listener(
     match listener {
         Listener::Port(listener) => server.listen(NAME, listener, move || {
             let accept = async |io: TcpStream| {
-                // Without `TCP_NODELAY`, the last segment of a response waits for the client to
-                // acknowledge the previous one.
-                let _ = io.set_nodelay(true); // fails only if already closed
-                let peer = io.peer_addr().ok();
+                let peer = admit(&io)?;
                 Ok::<_, DispatchError>((Stream::new(io, peer), Protocol::Http1, peer))
             };
             contain_panics(fn_service(accept).and_then(protocol.clone().service()))
@@ -209,12 +215,24 @@ where
     })
 }
 
+/// Prepares a new connection, and returns the client's address. The error closes the node's own probe, which answers it.
+fn admit(io: &TcpStream) -> io::Result<Option<SocketAddr>> {
+    let peer = io.peer_addr().ok();
+    if peer.is_some_and(port_probe::is_probe) {
+        return Err(io::ErrorKind::ConnectionAborted.into());
+    }
+
+    // Without `TCP_NODELAY`, the last segment of a response waits for the client to
+    // acknowledge the previous one.
+    let _ = io.set_nodelay(true); // fails only if already closed
+    Ok(peer)
+}
+
 async fn accept_tls(
     io: TcpStream,
     handshakes: Arc<Handshakes>,
 ) -> Result<Accepted<TlsStream<TcpStream>>, DispatchError> {
-    let _ = io.set_nodelay(true); // fails only if already closed
-    let peer = io.peer_addr().ok();
+    let peer = admit(&io)?;
     let io = handshakes.accept(io).await?;
     Ok((Stream::new(io, peer), Protocol::Http1, peer))
 }
@@ -287,6 +305,13 @@ async fn serve(
     let mut response = response(&request, payload, &services).await?;
     read_ahead::finish_request(&request, &mut response);
 
+    let connection = request.conn_data::<Arc<Connection>>();
+    if connection.is_some_and(|connection| !connection.has_slot()) {
+        response
+            .head_mut()
+            .set_connection_type(ConnectionType::Close);
+    }
+
     Ok(ServiceResponse::new(request, response))
 }
 
@@ -304,7 +329,10 @@ async fn response(
     };
 
     let (request_body, payload) = share(request, payload).await?;
-    let response = handle(&**service, request, payload).await;
+    let response = match is_admitted(connection, &**service, path).await {
+        true => handle(&**service, request, payload).await,
+        false => service.overloaded(request),
+    };
 
     // The body is sent after this function has returned. Until then, a stream keeps the connection
     // busy, and a large body keeps it active while the client makes progress.
@@ -323,6 +351,20 @@ async fn response(
             _guards,
         })
         .map_into_boxed_body())
+}
+
+/// A connection beyond the limit serves only probes, unless another one closes soon.
+async fn is_admitted(
+    connection: Option<&Arc<Connection>>,
+    service: &dyn HttpService,
+    path: &str,
+) -> bool {
+    match connection {
+        Some(connection) if !connection.has_slot() => {
+            service.is_probe(path) || connection.wait_for_slot().await
+        }
+        _ => true,
+    }
 }
 
 /// A handler that panics still gets a response, in the form of its service, before the connection closes.

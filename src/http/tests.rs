@@ -30,12 +30,20 @@ impl HttpService for Named {
         path != "/nothing"
     }
 
+    fn is_probe(&self, path: &str) -> bool {
+        path == "/probe"
+    }
+
     fn handle(&self, _: HttpRequest, _: Payload) -> LocalBoxFuture<'_, HttpResponse> {
         Box::pin(std::future::ready(HttpResponse::Ok().body(self.0)))
     }
 }
 
 fn start() -> (Server, SocketAddr) {
+    start_with(Connections::new(10))
+}
+
+fn start_with(connections: Connections) -> (Server, SocketAddr) {
     let services: Vec<Arc<dyn HttpService>> = vec![
         Arc::new(Echo),
         Arc::new(Named("first")),
@@ -43,7 +51,7 @@ fn start() -> (Server, SocketAddr) {
     ];
     let settings = Settings {
         workers: 1,
-        connections: Connections::new(10),
+        connections,
         idle: Duration::from_secs(60),
         request_timeout: Duration::from_secs(1),
     };
@@ -138,5 +146,47 @@ async fn a_service_can_upgrade_a_connection() {
         assert_eq!(read_until(&mut stream, sent), sent);
     }
     drop(stream);
+    server.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_full_port_answers_probes_and_refuses_other_requests() {
+    let connections = Connections::with_reserve(1);
+    let (server, address) = start_with(connections.clone());
+    let mut holder = connect(address, "GET /a HTTP/1.1");
+    read_until(&mut holder, "first");
+    assert!(connections.is_full());
+
+    // Each response closes its connection, or the reserve would run out.
+    for (path, status) in [("/probe", "200"), ("/a", "503")].repeat(40) {
+        let mut response = String::new();
+        let mut stream = connect(address, &format!("GET {path} HTTP/1.1"));
+        stream.read_to_string(&mut response).unwrap();
+        assert!(
+            response.starts_with(&format!("HTTP/1.1 {status}")),
+            "{response}"
+        );
+    }
+
+    let own_probe = hearth_base::port_probe::Probe::connect(address).await;
+    own_probe.unwrap().answered().await.unwrap();
+    assert_eq!(connections.open(), 1);
+
+    write!(holder, "GET /a HTTP/1.0\r\n\r\n").unwrap();
+    read_until(&mut holder, "first");
+    server.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_request_beyond_the_limit_takes_a_slot_that_becomes_free() {
+    let (server, address) = start_with(Connections::with_reserve(1));
+    let mut holder = connect(address, "GET /a HTTP/1.1");
+    read_until(&mut holder, "first");
+
+    let mut waiting = connect(address, "GET /a HTTP/1.1");
+    drop(holder);
+    assert!(read_until(&mut waiting, "\r\n").starts_with("HTTP/1.1 200"));
+
+    drop(waiting);
     server.stop().await;
 }

@@ -1,13 +1,15 @@
 """One process of the real `hearth` binary, with its own data directory."""
 
+import contextlib
 import os
 import pathlib
 import re
+import select
 import socket
 import subprocess
 import tempfile
 import threading
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Protocol
 
 import requests
@@ -83,6 +85,8 @@ class Node:
         self.log: list[str] = []
         self.ports: dict[str, int] = {}
         self.follower: threading.Thread | None = None
+        self.log_is_read = threading.Event()
+        self.log_is_read.set()
         if start:
             self._start()
 
@@ -105,8 +109,25 @@ class Node:
             raise RuntimeError("hearth does not serve:\n" + "".join(self.log))
         return self
 
-    def _follow(self) -> None:
+    def _log_lines(self) -> Iterator[str]:
         for line in self.process.stderr:
+            # Others wait for the end of the log, so a process that has ended is always read.
+            while not self.log_is_read.wait(0.2) and self.process.poll() is None:
+                pass
+
+            if line.strip():
+                yield line
+
+    def fill_log_pipe(self) -> None:
+        """Fills standard error with empty lines. Unless `log_is_read` is set, the node's next write to it blocks."""
+        pipe = os.open(f"/proc/self/fd/{self.process.stderr.fileno()}", os.O_WRONLY | os.O_NONBLOCK)
+        with contextlib.suppress(BlockingIOError):
+            while True:
+                os.write(pipe, b"\n" * select.PIPE_BUF)
+        os.close(pipe)
+
+    def _follow(self) -> None:
+        for line in self._log_lines():
             self.log = [*self.log[-999:], line]
             if "serving XMPP clients on " in line:
                 address, way = line.split("serving XMPP clients on ")[1].split(")")[0].split(" (")

@@ -7,7 +7,9 @@ import socket
 import pytest
 import requests
 
+from harness.cli import run_cli
 from harness.health import expect
+from harness.metrics import metric
 from harness.node import SECRET, Node
 from harness.rest import create_user
 from harness.waiting import TIMEOUT, eventually
@@ -81,7 +83,7 @@ def test_a_full_client_port_fails_its_own_probe_only(start):
     assert probe.readiness("/connections", connectionType="SOCKET_C2S") == 503
     assert probe.readiness() == 200
     connect(node, register(node))
-    expect(node, "listeners", "warning", "limit")
+    expect(node, "listeners", "degraded", "limit")
 
     clients.pop().socket.close()
     probe.wait_for(set())
@@ -104,6 +106,32 @@ def test_a_full_web_port_fails_its_own_probe_only(start, key, port, encrypted):
         browser.socket.close()
     probe.wait_for(set())
     eventually(lambda: not probe.warning(), "the end of the warning")
+
+
+@pytest.mark.smoke
+def test_a_full_api_port_answers_probes_and_is_reported(start):
+    node, probe = start("[limits]\nconnections = 4\n")
+    with contextlib.ExitStack() as leaked:
+        for _ in range(3):
+            assert leaked.enter_context(requests.Session()).get(f"{node.url}/metrics", timeout=TIMEOUT).ok
+
+        def fill():
+            """A slot that an earlier request was slow to release is taken too."""
+            leaked.enter_context(requests.Session()).get(f"{node.url}/metrics", timeout=TIMEOUT)
+            return node.api("GET", "/users").status_code == 503
+
+        eventually(fill, "a full port")
+        refused = node.api("GET", "/users")
+        assert (refused.json()["exception"], refused.headers["Retry-After"]) == ("ServiceUnavailableException", "1")
+
+        # More requests than the reserve has connections.
+        for _ in range(20):
+            assert [node.api("GET", f"/system/{path}").status_code for path in ("liveness", "readiness")] == [200, 200]
+        assert metric(node, "hearth_rest_connections") == 4
+        assert "rest.listen " in eventually(probe.warning, "the health check")
+        assert run_cli(node, "cluster", "status", via="data-dir").stdout.startswith("Degraded")
+
+    eventually(lambda: node.api("GET", "/users").ok, "a free slot")
 
 
 def test_unfinished_tls_handshakes_do_not_fill_the_web_port(start):
@@ -137,6 +165,7 @@ def test_a_node_without_file_descriptors_is_not_ready_until_it_has_some_again(st
     assert (probe.readiness(), probe.readiness("/connections")) == (503, 503)
     assert probe.get("/plugins/restapi/v1/system/liveness").status_code == 200
     assert "open files" in eventually(probe.warning, "the health check")
+    assert probe.get("/hearth/v1/cluster").json()["health"]["summary"].startswith("Critical")
 
     resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, limits)
     probe.wait_for(set())

@@ -6,7 +6,6 @@ import datetime
 import pathlib
 import signal
 import subprocess
-import threading
 from collections.abc import AsyncIterator
 
 from harness.faults import GIB, Clock, Disk, MemoryCap
@@ -47,8 +46,7 @@ class Member(Node):
 
     def __init__(self, site: "Deployment", index: int, binary: str) -> None:
         self.index, self.address, self.disk, self.history = index, site.addresses[index], Disk(), site.history
-        self.clock, self.log_is_read = Clock(), threading.Event()
-        self.log_is_read.set()
+        self.clock = Clock()
         ports = {name: first + index for name, first in PORTS.items()}
         config = "".join(f'[{name}]\nlisten = "127.0.0.1:{ports[name]}"\n' for name in ("files", "components"))
         config += f'[web]\nlisten = "127.0.0.1:{ports["http"]}"\nallow_plain = true\n'
@@ -80,15 +78,9 @@ class Member(Node):
 
     def _follow(self) -> None:
         with self.log_file.open("a", buffering=1) as file:
-            for line in self.process.stderr:
-                # The supervisor waits for the end of the log, so a process that has ended is always read.
-                while not self.log_is_read.wait(0.2) and self.process.poll() is None:
-                    pass
-
-                # `blocked_log` fills the pipe with empty lines.
-                if line.strip():
-                    file.write(line)
-                    self.log = [line]
+            for line in self._log_lines():
+                file.write(line)
+                self.log = [line]
 
     async def supervise(self) -> None:
         try:

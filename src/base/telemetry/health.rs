@@ -269,11 +269,11 @@ checks! {
     /// has no recorded owner.
     Webhooks = "webhooks", Warning, about Cluster by Leader, impact None,
         "Repair the receiver or the owner, and enable the webhook again. `hearth webhook list` shows its last error.";
-    /// A node's probes find that one of its ports has been at its connection limit for 4 seconds. The finding is
-    /// critical if the port is closed or does not answer within 10 seconds, or if the node has no file descriptor left.
-    /// It is a warning if the node is not allowed to connect to its own port.
+    /// A port of a node has been at its connection limit for 4 seconds. The finding is critical if the port is closed or has
+    /// not answered the node's own probe for 10 seconds, or if the node has no file descriptor left. It is a warning if the
+    /// node has never been able to connect to that port.
     Listeners = "listeners", Degraded, about Node by EachNode, impact None,
-        "If a port is full, find the client that holds the connections, raise the limit, or add a node. Without file descriptors, raise the limit on open files. If a port does not answer, check the node's address and that its firewall allows local connections, or restart the node.";
+        "If a port is full, find the client that holds the connections, or raise `limits.connections`, `xmpp.connections`, `xmpp.logins` or `web.connections`. Without file descriptors, raise the limit on open files. If a port does not answer, check that the firewall allows local connections, or restart the node.";
     /// A write to a node's standard error has been waiting for 5 seconds, or the node has dropped log lines within the
     /// last 15 seconds. It keeps serving.
     Logging = "logging", Warning, about Node by EachNode, impact None,
@@ -423,9 +423,21 @@ impl Check {
     }
 }
 
+/// Evaluates a check at the moment when the findings are read. It must not block.
+type LiveCheck = Arc<dyn Fn() -> Option<Finding> + Send + Sync>;
+
 /// The current findings of one node, at most one for each check. Clones are handles to the same ones.
-#[derive(Clone, Debug, Default)]
-pub struct Findings(Arc<Mutex<BTreeMap<Check, Finding>>>);
+#[derive(Clone, Default)]
+pub struct Findings {
+    reported: Arc<Mutex<BTreeMap<Check, Finding>>>,
+    live: Arc<Mutex<Vec<LiveCheck>>>,
+}
+
+impl std::fmt::Debug for Findings {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_list().entries(self.lock().values()).finish()
+    }
+}
 
 impl Findings {
     /// Replaces the finding of this check.
@@ -457,12 +469,21 @@ impl Findings {
         self.lock().contains_key(&check)
     }
 
+    /// Adds a check that needs no worker, so that it has a result even while the workers are stuck.
+    pub fn watch(&self, check: impl Fn() -> Option<Finding> + Send + Sync + 'static) {
+        self.live.lock().push(Arc::new(check));
+    }
+
     pub fn current(&self) -> Vec<Finding> {
-        self.lock().values().cloned().collect()
+        let mut findings: Vec<Finding> = self.lock().values().cloned().collect();
+
+        let live = self.live.lock().clone();
+        findings.extend(live.iter().filter_map(|check| check()));
+        findings
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Check, Finding>> {
-        self.0.lock()
+        self.reported.lock()
     }
 }
 

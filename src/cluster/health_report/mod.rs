@@ -23,7 +23,6 @@ use hearth_raft::NodeId;
 use serde::{Deserialize, Serialize};
 
 use self::absences::describe_absent;
-use self::member::view;
 pub use self::member::{MemberView, Obstacle};
 pub use self::node_checks::disk_space;
 use self::node_checks::{catching_up, node_findings};
@@ -364,23 +363,6 @@ impl Verdict {
             if is_from_leader && !overview.has_checked(check) && !self.has(check) {
                 self.problems.push(problem.clone());
             }
-        }
-        self.sorted()
-    }
-
-    /// Adds a component of the queried node that has stopped making progress.
-    #[must_use]
-    pub fn with_stuck(mut self, overview: &Overview, component: Option<&str>) -> Self {
-        let own = overview
-            .members
-            .iter()
-            .find(|member| member.id == overview.queried_node);
-        if let Some((own, component)) = own.zip(component) {
-            let message = format!("{} is stuck in: {component}", own.name);
-            self.problems.push(
-                Problem::of_cluster(Check::Progress, Severity::Critical, message)
-                    .naming(&[&view(own, overview)]),
-            );
         }
         self.sorted()
     }

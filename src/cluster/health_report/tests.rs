@@ -136,13 +136,6 @@ fn a_link_that_fails_in_one_direction_is_named() {
 }
 
 #[test]
-fn a_stuck_component_is_critical_and_names_its_node() {
-    let verdict = verdict(3, |_| ()).with_stuck(&overview(3, |_| ()), Some("users"));
-    assert_eq!(verdict.headline(), "Critical: n1 is stuck in: users.");
-    assert_eq!(verdict.problems[0].named, [(1, "n1".to_owned())]);
-}
-
-#[test]
 fn broken_links_are_critical_if_the_quorum_depends_on_one_node() {
     let severity = |count, change| verdict(count, change).severity();
     let one_way: Change = |all| second(all).unreachable = vec![3];

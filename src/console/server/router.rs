@@ -139,6 +139,11 @@ impl Console {
         let router = Arc::new(ConsoleRouter(Arc::clone(self)));
         let listener = system::listen(address)?;
         let address = listener.local_addr()?;
+
+        let listener = hearth_http::Listener::Port(listener);
+        let listeners = self.service.cluster.listeners();
+        listeners.watch_http(&["console.listen"], &listener, &settings.connections)?;
+
         let server = hearth_http::Server::start("console", listener, vec![router], settings)?;
         tracing::info!("serving the console at http://{address}/console/");
         Ok(Some(server))

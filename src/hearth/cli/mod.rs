@@ -205,7 +205,7 @@ pub fn run() -> ExitCode {
         version::set_commit(commit);
     }
     process::panics::install_hook();
-    match dispatch(&command().get_matches()) {
+    let status = match dispatch(&command().get_matches()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) if is_broken_pipe(&error) => ExitCode::SUCCESS,
         Err(error) => {
@@ -215,7 +215,10 @@ pub fn run() -> ExitCode {
             }
             exit_code(&error)
         }
-    }
+    };
+
+    hearth_base::telemetry::output::flush();
+    status
 }
 
 fn dispatch(matches: &ArgMatches) -> Result<(), Failure> {

@@ -43,6 +43,10 @@ impl ApiPorts {
         Ok(Listener::Several(listeners))
     }
 
+    pub(super) fn address(&self) -> io::Result<SocketAddr> {
+        self.plain.local_addr()
+    }
+
     pub(super) fn tls_address(&self) -> io::Result<Option<SocketAddr>> {
         let encrypted = self.encrypted.as_ref();
         encrypted.map(TcpListener::local_addr).transpose()

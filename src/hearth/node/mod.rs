@@ -252,7 +252,7 @@ impl Node {
         let server = start_api(&service, &ports.rest, xmpp.as_ref(), console_on_api_port)?;
         service.cluster.mark_started();
 
-        let rest = server.address();
+        let rest = ports.rest.address()?;
         let base = Base::Openfire.path();
         if let Some(address) = ports.rest.tls_address()? {
             tracing::info!("serving https://{address}{base}");
@@ -323,6 +323,7 @@ impl Node {
     /// An I/O error occurred.
     pub async fn stop(self) -> std::io::Result<()> {
         self.cluster.set_draining(true).await;
+        self.service.cluster.listeners().mark_stopping();
 
         if let Some(xmpp) = self.xmpp {
             let files = self.files;

@@ -105,7 +105,8 @@ struct ListenerFilter {
 /// Check that every enabled listener accepts connections.
 ///
 /// Fails if a configured listener of this node is not accepting connections: it has reached its connection limit, it is
-/// closed, or the process has no file descriptor left. A listener that is not configured passes, as in Openfire.
+/// closed or does not answer, or the process has no file descriptor left. A listener that is not configured passes, as in
+/// Openfire.
 ///
 /// `connectionType` selects the listeners: `SOCKET_C2S` those of `[xmpp]`, `BOSH_C2S` those of `[web]`, `SOCKET_S2S`
 /// those of `[federation]`, and `COMPONENT` that of `[components]`. `WEBADMIN` and `CONNECTION_MANAGER` always pass.

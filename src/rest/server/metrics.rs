@@ -12,7 +12,7 @@ use actix_web::{HttpRequest, HttpResponse};
 use futures_util::future::LocalBoxFuture;
 use hearth_base::telemetry::metrics::{CONTENT_TYPE, Page, catalog};
 use hearth_base::telemetry::trace;
-use hearth_http::{Connections, HttpService, Settings};
+use hearth_http::{Connections, HttpService, Listener, Settings};
 use hearth_service::Service;
 
 use super::request_metrics;
@@ -65,6 +65,10 @@ impl Metrics {
         let (address, server) = TcpListener::bind(address)
             .and_then(|listener| {
                 let address = listener.local_addr()?;
+                let listener = Listener::Port(listener);
+                let listeners = self.service.cluster.listeners();
+                listeners.watch_http(&["metrics.listen"], &listener, &settings.connections)?;
+
                 let services: Vec<Arc<dyn HttpService>> = vec![Arc::new(self)];
                 let server = hearth_http::Server::start("metrics", listener, services, settings)?;
                 Ok((address, server))
@@ -103,6 +107,10 @@ impl HttpService for Metrics {
     fn serves(&self, path: &str) -> bool {
         let config = &self.service.config().metrics;
         path == PATH && config.enabled && config.listen.is_some() == self.is_dedicated_port
+    }
+
+    fn is_probe(&self, _: &str) -> bool {
+        true
     }
 
     fn handle(&self, request: HttpRequest, _: Payload) -> LocalBoxFuture<'_, HttpResponse> {

@@ -18,7 +18,6 @@ pub mod startup;
 mod strict;
 
 use std::io;
-use std::net::SocketAddr;
 use std::os::unix::net::UnixListener;
 use std::sync::Arc;
 
@@ -36,7 +35,6 @@ const MAX_LOCAL_CONNECTIONS: usize = 64;
 
 /// The running API.
 pub struct Server {
-    address: SocketAddr,
     api: hearth_http::Server,
     /// The API on the Unix socket, for local users who need no password.
     local: Option<hearth_http::Server>,
@@ -57,7 +55,7 @@ impl Server {
         others: Vec<Arc<dyn HttpService>>,
     ) -> io::Result<Self> {
         let config = service.config();
-        let connections = Connections::new(config.limits.connections);
+        let connections = Connections::with_reserve(config.limits.connections);
         let metrics = Metrics::new(Arc::clone(service), connections.clone());
         metrics.serve_diagnostics();
 
@@ -80,7 +78,10 @@ impl Server {
             .map(|socket| start_local(socket, api, &settings))
             .transpose()?;
 
-        let address = listener.local_addr()?;
+        let keys = ["rest.listen", "rest.tls_listen"];
+        let listeners = service.cluster.listeners();
+        listeners.watch_http(&keys, &listener, &settings.connections)?;
+
         let services = others
             .into_iter()
             .chain(own_services)
@@ -89,15 +90,10 @@ impl Server {
         let api_server = hearth_http::Server::start("rest", listener, services, settings)?;
 
         Ok(Self {
-            address,
             api: api_server,
             local: local_server,
             metrics: metrics_server,
         })
-    }
-
-    pub fn address(&self) -> SocketAddr {
-        self.address
     }
 
     /// Stops accepting connections, and waits for the requests in flight.

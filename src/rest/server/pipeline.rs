@@ -44,6 +44,17 @@ impl HttpService for Api {
         true
     }
 
+    fn is_probe(&self, path: &str) -> bool {
+        let path = path.strip_prefix(Base::Openfire.path()).unwrap_or_default();
+        path.starts_with("/system/liveness") || path.starts_with("/system/readiness")
+    }
+
+    fn overloaded(&self, request: &HttpRequest) -> HttpResponse {
+        let message = "This node has too many connections (limits.connections)";
+        let error = ErrorKind::Unavailable.with(message, request.path());
+        error_response(&error.retry_after(1), &RequestInfo::of(request))
+    }
+
     fn internal_error(&self, request: &HttpRequest) -> HttpResponse {
         error_response(&ErrorKind::Internal.about(""), &RequestInfo::of(request))
     }

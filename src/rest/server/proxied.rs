@@ -44,6 +44,14 @@ impl HttpService for Proxied {
         self.inner.serves(path)
     }
 
+    fn is_probe(&self, path: &str) -> bool {
+        self.inner.is_probe(path)
+    }
+
+    fn overloaded(&self, request: &HttpRequest) -> HttpResponse {
+        self.inner.overloaded(request)
+    }
+
     fn internal_error(&self, request: &HttpRequest) -> HttpResponse {
         self.inner.internal_error(request)
     }

@@ -185,7 +185,7 @@ impl ClusterManager {
 
     pub async fn is_ready(&self, what: Readiness) -> bool {
         match what {
-            // Anybody could fill a public port, which must not take the node's API out of service.
+            // Anybody could fill or stall a public port, which must not take the node's API out of service.
             Readiness::Connections => !matches!(
                 self.listeners().problem(None, None),
                 Some((_, ListenerStatus::Failed))

@@ -6,8 +6,9 @@ use std::time::{Duration, Instant};
 
 use hearth_base::clock::Timestamp;
 use hearth_base::sync::MutexGuard;
-use hearth_base::telemetry::health::Check;
+use hearth_base::telemetry::health::{Check, Finding, Severity};
 use hearth_base::telemetry::metrics::{Page, catalog};
+use hearth_base::telemetry::output;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_cluster::Overview;
 use hearth_cluster::health_report::Verdict;
@@ -57,7 +58,6 @@ impl ClusterManager {
     /// The result of all health checks, given the statuses of the members.
     pub fn verdict(&self, overview: &Overview) -> Verdict {
         Verdict::of(overview, self.backend.lease().is_valid(), Timestamp::now())
-            .with_stuck(overview, self.watchdog().stuck())
             .with_unchecked(overview, &self.last_verdict())
     }
 
@@ -76,10 +76,29 @@ impl ClusterManager {
                 .initial_delay(STARTUP_DELAY),
             checks,
         );
+        self.watch_process();
+        self.start_port_checks();
         self.start_limit_checks();
         self.start_time_worker();
         self.notifier.start();
         self.start_maintenance_workers();
+    }
+
+    /// Reports a stuck component and a stalled log reader in this node's status, and so on all nodes.
+    fn watch_process(self: &Arc<Self>) {
+        let findings = self.backend.findings();
+
+        let manager = Arc::downgrade(self);
+        findings.watch(move || {
+            let component = manager.upgrade()?.deadlocked()?;
+            let message = format!("{component} has stopped answering");
+            Some(Finding::new(Check::Progress, Severity::Critical, message))
+        });
+
+        findings.watch(|| {
+            let message = output::problem()?;
+            Some(Finding::new(Check::Logging, Severity::Warning, message))
+        });
     }
 
     pub(super) fn last_verdict(&self) -> MutexGuard<'_, Verdict> {

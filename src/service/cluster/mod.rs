@@ -7,6 +7,7 @@
 //! health_checks   health checks for operators
 //! integrity       scrubs, and accepted losses
 //! limits          health checks for limits that an installation reaches with age
+//! listeners       probes this node's ports
 //! maintenance     drains nodes, one at a time if asked, and notices their return
 //! notifications   tells operators about incidents
 //! silences        mutes the notifications about a check or a node

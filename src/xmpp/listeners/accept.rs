@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hearth_base::panics::{Protocol, contain};
+use hearth_base::port_probe;
 use hearth_base::telemetry::LogRateLimit;
 use hearth_base::telemetry::metrics::xmpp as metrics;
 use hearth_base::telemetry::metrics::xmpp::ClientTransport;
@@ -68,6 +69,10 @@ pub(super) async fn accept(server: Arc<Server>, listener: TcpListener, port: Por
                 continue;
             }
         };
+
+        if port_probe::is_probe(peer) {
+            continue;
+        }
 
         let _ = socket.set_nodelay(true); // only affects latency
         let address = peer.ip().to_canonical();

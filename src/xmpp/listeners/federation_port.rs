@@ -48,9 +48,9 @@ impl FederationPort {
         let is_open = Arc::new(AtomicBool::new(false));
         let listener = (self.port().key(), ListenerKind::Servers, self.is_direct_tls);
         let seen = Arc::clone(&is_open);
-        status::watch(server, listener, move |server| {
+        status::watch(server, self.address, listener, move |server| {
             match seen.load(Ordering::Acquire) {
-                true => status::full_if(server.federation.admission.is_full()),
+                true => ListenerStatus::full_if(server.federation.admission.is_full()),
                 false => ListenerStatus::Failed,
             }
         });

@@ -28,7 +28,7 @@ use hearth_base::system;
 use hearth_base::telemetry::metrics::xmpp::ClientTransport;
 use hearth_http::tls::Purpose;
 use hearth_http::{Connections, HttpService, Listener, Settings};
-use hearth_service::cluster::listeners::ListenerKind;
+use hearth_service::cluster::listeners::{ListenerKind, ListenerStatus};
 use hearth_service::{Service, Updates};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::Semaphore;
@@ -49,9 +49,6 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(3);
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(5);
 /// While sessions keep leaving, the shutdown waits up to this many times as long.
 const MAX_SHUTDOWN_ROUNDS: usize = 3;
-
-/// How many connections beyond `web.connections` are accepted, only to be refused with 503.
-const REFUSED_CONNECTIONS: usize = 256;
 
 /// An explicitly configured address cannot be bound.
 #[derive(Debug, thiserror::Error)]
@@ -243,7 +240,6 @@ impl Xmpp {
         crate::components::expiry::start(&server);
         crate::s2s::start(&server.federation);
         crate::push::start(&server);
-        status::start_health_check(&server);
 
         for (listener, port) in listeners.streams {
             serve_streams(&server, listener, port)?;
@@ -340,14 +336,14 @@ fn serve_streams(server: &Arc<Server>, listener: TcpListener, port: Port) -> io:
     if let Port::Clients(transport) = port {
         let has_tls = transport == ClientTransport::Tls;
         let listener = (port.key(), ListenerKind::Clients, has_tls);
-        status::watch(server, listener, |server| {
-            status::full_if(server.admission.is_full())
+        status::watch(server, address, listener, |server| {
+            ListenerStatus::full_if(server.admission.is_full())
         });
         tracing::info!("serving XMPP clients on {address} ({})", transport.name());
     } else {
         let listener = (port.key(), ListenerKind::Components, false);
-        status::watch(server, listener, |server| {
-            status::full_if(server.component_admission.is_full())
+        status::watch(server, address, listener, |server| {
+            ListenerStatus::full_if(server.component_admission.is_full())
         });
         tracing::info!("serving XMPP components on {address}");
     }
@@ -371,22 +367,24 @@ fn serve_web(
     }
 
     let config = server.service.config();
-    let limit = config.web.connections;
-    let connections = Connections::new(limit + REFUSED_CONNECTIONS);
+    let connections = Connections::with_reserve(config.web.connections);
 
     let mut listeners = Vec::new();
     for (port, has_tls) in ports {
         let key = web_key(has_tls);
         let scheme = if has_tls { "https" } else { "http" };
-        tracing::info!(
-            "serving BOSH and WebSocket on {} ({scheme})",
-            port.local_addr()?
-        );
+        let address = port.local_addr()?;
+        tracing::info!("serving BOSH and WebSocket on {address} ({scheme})");
 
         let connections = connections.clone();
-        status::watch(server, (key, ListenerKind::Web, has_tls), move |server| {
-            status::full_if(connections.open() >= limit || server.admission.is_full())
-        });
+        status::watch(
+            server,
+            address,
+            (key, ListenerKind::Web, has_tls),
+            move |server| {
+                ListenerStatus::full_if(connections.is_full() || server.admission.is_full())
+            },
+        );
         listeners.push(match has_tls {
             true => Listener::Encrypted(port, server.service.certificates.source(Purpose::Xmpp)),
             false => Listener::Port(port),
@@ -395,13 +393,13 @@ fn serve_web(
 
     let settings = Settings {
         workers: config.xmpp.worker_threads(),
-        connections: connections.clone(),
+        connections,
         idle: config.limits.idle(),
         request_timeout: SHUTDOWN_TIMEOUT,
     };
     let service = Arc::new(WebService {
         server: Arc::clone(server),
-        port: WebPort::Dedicated(connections),
+        port: WebPort::Dedicated,
     });
     hearth_http::Server::start("web", Listener::Several(listeners), vec![service], settings)
         .map(Some)

@@ -3,12 +3,12 @@
 
 use std::sync::Arc;
 
-use actix_web::http::{Method, header};
+use actix_web::http::{ConnectionType, Method, header};
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use futures_util::future::LocalBoxFuture;
 use hearth_base::telemetry::metrics::Bound;
-use hearth_http::{Connections, HttpService};
+use hearth_http::HttpService;
 use hearth_service::properties::BOSH_ENABLED;
 use hearth_xml::Element;
 use tokio::sync::Semaphore;
@@ -32,8 +32,8 @@ pub(super) enum WebPort {
     /// The API port. It has a permit for each open BOSH request, so that those cannot take all of its
     /// connections.
     Shared(Semaphore),
-    /// A port of `[web]`, with its connections. Only here has the operator asked for plain HTTP.
-    Dedicated(Connections),
+    /// A port of `[web]`. Only here has the operator asked for plain HTTP.
+    Dedicated,
 }
 
 impl HttpService for WebService {
@@ -47,15 +47,19 @@ impl HttpService for WebService {
     fn handle(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse> {
         Box::pin(async move {
             let service = &self.server.service;
-            let is_dedicated = matches!(self.port, WebPort::Dedicated(_));
+            let is_dedicated = matches!(self.port, WebPort::Dedicated);
             let _permit = match &self.port {
-                WebPort::Dedicated(all) if all.open() > service.config().web.connections => {
-                    return overloaded();
-                }
-                WebPort::Dedicated(_) => None,
+                WebPort::Dedicated => None,
                 WebPort::Shared(requests) => match requests.try_acquire() {
                     Ok(permit) => Some(permit),
-                    Err(_) => return overloaded(),
+                    Err(_) => {
+                        Bound::Connections.hit();
+                        let mut response = self.overloaded(&request);
+                        response
+                            .head_mut()
+                            .set_connection_type(ConnectionType::Close);
+                        return response;
+                    }
                 },
             };
 
@@ -80,14 +84,6 @@ impl HttpService for WebService {
             }
         })
     }
-}
-
-fn overloaded() -> HttpResponse {
-    Bound::Connections.hit();
-    HttpResponse::ServiceUnavailable()
-        .insert_header((header::RETRY_AFTER, "1"))
-        .force_close()
-        .body("This node has too many connections.")
 }
 
 /// The relation and the URL of each link.

@@ -1,22 +1,10 @@
 """The reader of a node's standard error stops, as a stalled log driver does, while failed logins give the node lines to write."""
 
 import asyncio
-import contextlib
-import os
-import select
 
 from stress.api import OPENFIRE, hold_connection
 from stress.checkers.availability import MIN_FAULT_DURATION
 from stress.faults import fault
-
-
-def fill(node) -> None:
-    """Takes the room that earlier lines would have taken."""
-    pipe = os.open(f"/proc/self/fd/{node.process.stderr.fileno()}", os.O_WRONLY | os.O_NONBLOCK)
-    with contextlib.suppress(BlockingIOError):
-        while True:
-            os.write(pipe, b"\n" * select.PIPE_BUF)
-    os.close(pipe)
 
 
 @fault(node_counts=(1, 1, 2), min_duration=MIN_FAULT_DURATION, max_duration=MIN_FAULT_DURATION + 10, is_harmless=True)
@@ -24,7 +12,7 @@ async def inject(company, nodes, rng):
     async def provoke(node) -> None:
         # Another fault may restart the node, which then has an empty pipe.
         while True:
-            fill(node)
+            node.fill_log_pipe()
             tasks.append(company.spawn(hold_connection(node, f"{OPENFIRE}/users", "outdated", company.new_address())))
             await asyncio.sleep(2)
 

@@ -129,6 +129,7 @@ impl Serve {
         let (mut config, mut options) = self.settings.load()?;
         options.restore_access = self.restore_access;
 
+        telemetry::output::start()?;
         telemetry::start(&config.log)?;
         #[cfg(target_os = "linux")]
         huge_pages::disable();
@@ -205,6 +206,7 @@ fn start_failure(error: StartError) -> Failure {
 /// Replaces the process with a new run of the same command, which finds an empty data directory.
 fn restart_if_set_aside(error: &StartError) {
     if let (StartError::SetAside(_), Ok(program)) = (error, std::env::current_exe()) {
+        telemetry::output::flush();
         let error = Command::new(program)
             .args(std::env::args_os().skip(1))
             .exec();

@@ -15,6 +15,7 @@ use hearth_base::config::Config;
 use hearth_base::ids;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::{DEFAULT_ITERATIONS, Secret};
+use hearth_base::telemetry::output::{self, Stream};
 use hearth_service::rooms::services;
 use hearth_service::{Backend, ServiceError, properties};
 use hearth_state::users::{Command as User, NewUser};
@@ -199,11 +200,10 @@ fn store_secrets(dir: &Path, generated: &GeneratedSecrets) -> io::Result<()> {
 /// and gets only the file name.
 fn print_secrets(generated: &GeneratedSecrets, file: &Path) {
     let is_log = !io::stdout().is_terminal();
-    let mut out = io::stdout().lock();
 
-    let mut line = |what: &str, secret: &Option<String>| {
+    let line = |what: &str, secret: &Option<String>| {
         if let Some(secret) = secret.as_ref().filter(|_| !is_log) {
-            let _ = writeln!(out, "{what}: {secret}");
+            output::write(Stream::Stdout, format!("{what}: {secret}\n"));
         }
     };
     line(
@@ -218,6 +218,7 @@ fn print_secrets(generated: &GeneratedSecrets, file: &Path) {
         } else {
             "Shown once"
         };
-        let _ = writeln!(out, "{shown}; stored in {}", file.display());
+        let note = format!("{shown}; stored in {}\n", file.display());
+        output::write(Stream::Stdout, note);
     }
 }

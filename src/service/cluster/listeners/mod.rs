@@ -1,14 +1,28 @@
-//! Whether this node's listeners accept connections, for the readiness probe and the health check.
+//! Whether this node's ports accept connections, for the readiness probe and the health check.
+//!
+//! A server says whether its limit is reached. Whether it answers at all is not left to the server: [`check`] probes
+//! each port from another thread. The cluster port is probed by the other nodes.
+
+mod check;
+
+use std::fs::File;
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use hearth_base::sync::Mutex;
+use hearth_http::{Connections, Listener};
 
-/// What a listener is for, by Openfire's connection types.
+/// What a listener is for. All but `Http` are connection types of Openfire.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ListenerKind {
     Clients,
     Web,
     Components,
     Servers,
+    /// The API, the console, the metrics or uploaded files.
+    Http,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -16,22 +30,60 @@ pub enum ListenerStatus {
     Accepting,
     /// It has reached its connection limit.
     Full,
+    /// It leaves the node's own probe unanswered.
+    Unresponsive,
     /// It is closed, or the process has no file descriptor left.
     Failed,
+}
+
+impl ListenerStatus {
+    pub fn full_if(is_full: bool) -> Self {
+        match is_full {
+            true => Self::Full,
+            false => Self::Accepting,
+        }
+    }
 }
 
 pub struct WatchedListener {
     /// The configuration key of its address.
     pub key: &'static str,
+    pub address: SocketAddr,
     pub kind: ListenerKind,
     /// Whether connections begin with a TLS handshake.
     pub is_encrypted: bool,
+    /// What its server knows: whether it is full or closed.
     pub status: Box<dyn Fn() -> ListenerStatus + Send + Sync>,
 }
 
-/// The open listeners of this node, apart from that of the API.
+struct Port {
+    listener: WatchedListener,
+    is_unresponsive: AtomicBool,
+}
+
+impl Port {
+    fn status(&self) -> ListenerStatus {
+        match (self.listener.status)() {
+            _ if lacks_descriptors() => ListenerStatus::Failed,
+            ListenerStatus::Accepting if self.is_unresponsive.load(Ordering::Relaxed) => {
+                ListenerStatus::Unresponsive
+            }
+            status => status,
+        }
+    }
+}
+
+/// Whether `accept` would fail with `EMFILE` or `ENFILE`.
+fn lacks_descriptors() -> bool {
+    File::open("/").is_err_and(|error| matches!(error.raw_os_error(), Some(23 | 24)))
+}
+
+/// The ports of this node for clients.
 #[derive(Default)]
-pub struct WatchedListeners(Mutex<Vec<WatchedListener>>);
+pub struct WatchedListeners {
+    ports: Mutex<Vec<Arc<Port>>>,
+    is_stopping: AtomicBool,
+}
 
 impl std::fmt::Debug for WatchedListeners {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -41,14 +93,45 @@ impl std::fmt::Debug for WatchedListeners {
 
 impl WatchedListeners {
     pub fn watch(&self, listener: WatchedListener) {
-        self.0.lock().push(listener);
+        self.ports.lock().push(Arc::new(Port {
+            listener,
+            is_unresponsive: AtomicBool::new(false),
+        }));
+    }
+
+    /// Watches the ports of an HTTP server. `keys` has their configuration keys, in the same order.
+    ///
+    /// # Errors
+    /// The operating system does not report an address.
+    pub fn watch_http(
+        &self,
+        keys: &[&'static str],
+        listener: &Listener,
+        connections: &Connections,
+    ) -> io::Result<()> {
+        for (key, (address, is_encrypted)) in keys.iter().zip(listener.ports()?) {
+            let connections = connections.clone();
+            self.watch(WatchedListener {
+                key,
+                address,
+                kind: ListenerKind::Http,
+                is_encrypted,
+                status: Box::new(move || ListenerStatus::full_if(connections.is_full())),
+            });
+        }
+        Ok(())
+    }
+
+    /// From now on, a port that closes is no finding.
+    pub fn mark_stopping(&self) {
+        self.is_stopping.store(true, Ordering::Relaxed);
     }
 
     /// Whether this node has such a listener. It does without a default port that is taken.
     pub fn has(&self, kind: ListenerKind, is_encrypted: bool) -> bool {
-        let all = self.0.lock();
-        all.iter()
-            .any(|one| one.kind == kind && one.is_encrypted == is_encrypted)
+        let ports = self.ports.lock();
+        let mut listeners = ports.iter().map(|port| &port.listener);
+        listeners.any(|one| one.kind == kind && one.is_encrypted == is_encrypted)
     }
 
     /// The key and status of the listener in the worst state, unless all accept connections. `None`
@@ -58,11 +141,12 @@ impl WatchedListeners {
         kind: Option<ListenerKind>,
         is_encrypted: Option<bool>,
     ) -> Option<(&'static str, ListenerStatus)> {
-        let all = self.0.lock();
-        all.iter()
-            .filter(|one| kind.is_none_or(|kind| kind == one.kind))
-            .filter(|one| is_encrypted.is_none_or(|wanted| wanted == one.is_encrypted))
-            .map(|one| (one.key, (one.status)()))
+        let ports = self.ports.lock();
+        ports
+            .iter()
+            .filter(|port| kind.is_none_or(|kind| kind == port.listener.kind))
+            .filter(|port| is_encrypted.is_none_or(|wanted| wanted == port.listener.is_encrypted))
+            .map(|port| (port.listener.key, port.status()))
             .filter(|(_, status)| *status != ListenerStatus::Accepting)
             .max_by_key(|(_, status)| *status)
     }
