@@ -1,8 +1,8 @@
 // Command load is the load generator of `make bench-cluster`. It drives Hearth and etcd with the same closed loop, each
 // through the client that its users have: Hearth over HTTP/1.1, etcd over gRPC with etcd's own client library.
 //
-//	load follower ADDRESS...                      prints the address of an etcd member that is not the leader
-//	load hearth|etcd write|read ADDRESS CALLERS   generates load
+//	load follower ADDRESS...                                   prints the address of an etcd member that is not the leader
+//	load hearth|etcd write|read ADDRESS[,ADDRESS...] CALLERS   generates load, and sends the requests to the addresses in turn
 //
 // Each line of standard input is a duration such as "1000ms". The program generates load for that long, then prints one
 // line of JSON. It ends at the end of its input, and with exit status 1 at the first request that fails.
@@ -17,6 +17,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 )
@@ -44,13 +45,13 @@ func run(args []string) error {
 		return printFollower(args[1:])
 	}
 	if len(args) != 4 {
-		return errors.New("usage: load follower ADDRESS... | load hearth|etcd write|read ADDRESS CALLERS")
+		return errors.New("usage: load follower ADDRESS... | load hearth|etcd write|read ADDRESS[,ADDRESS...] CALLERS")
 	}
 	callers, err := strconv.Atoi(args[3])
 	if err != nil || callers < 1 {
 		return fmt.Errorf("CALLERS must be a positive number, not %q", args[3])
 	}
-	target, err := connect(args[0], args[2], callers)
+	target, err := connect(args[0], strings.Split(args[2], ","), callers)
 	if err != nil {
 		return err
 	}

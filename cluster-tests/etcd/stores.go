@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"sync/atomic"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
@@ -18,33 +19,40 @@ type store interface {
 	read(ctx context.Context, key, _ string) error
 }
 
-func connect(system, address string, callers int) (store, error) {
+func connect(system string, addresses []string, callers int) (store, error) {
 	switch system {
 	case "hearth":
 		client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: callers}}
-		return hearth{client, "http://" + address + "/plugins/restapi/v1/system/properties", os.Getenv("HEARTH_API_SECRET")}, nil
+		return &hearth{client: client, addresses: addresses, secret: os.Getenv("HEARTH_API_SECRET")}, nil
 	case "etcd":
-		client, err := clientv3.New(clientv3.Config{Endpoints: []string{address}})
+		client, err := clientv3.New(clientv3.Config{Endpoints: addresses})
 		return etcd{client}, err
 	}
 	return nil, fmt.Errorf("the system must be hearth or etcd, not %q", system)
 }
 
-// hearth stores keys as system properties. Each caller has a persistent connection.
+// hearth stores keys as system properties. Connections are persistent.
 type hearth struct {
-	client      *http.Client
-	url, secret string
+	client    *http.Client
+	addresses []string
+	secret    string
+	turn      atomic.Uint64
 }
 
-func (h hearth) write(ctx context.Context, key, value string) error {
-	return h.send(ctx, http.MethodPost, h.url, `{"key":"`+key+`","value":"`+value+`"}`)
+// url picks the next node, as a round-robin load balancer does.
+func (h *hearth) url() string {
+	return "http://" + h.addresses[h.turn.Add(1)%uint64(len(h.addresses))] + "/plugins/restapi/v1/system/properties"
 }
 
-func (h hearth) read(ctx context.Context, key, _ string) error {
-	return h.send(ctx, http.MethodGet, h.url+"/"+key, "")
+func (h *hearth) write(ctx context.Context, key, value string) error {
+	return h.send(ctx, http.MethodPost, h.url(), `{"key":"`+key+`","value":"`+value+`"}`)
 }
 
-func (h hearth) send(ctx context.Context, method, url, body string) error {
+func (h *hearth) read(ctx context.Context, key, _ string) error {
+	return h.send(ctx, http.MethodGet, h.url()+"/"+key, "")
+}
+
+func (h *hearth) send(ctx context.Context, method, url, body string) error {
 	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 	if err != nil {
 		return err
@@ -62,7 +70,7 @@ func (h hearth) send(ctx context.Context, method, url, body string) error {
 	return err
 }
 
-// etcd multiplexes all callers on one gRPC connection, as its client does by default.
+// etcd's client multiplexes all callers on one gRPC connection to each member, and uses the members in turn.
 type etcd struct{ client *clientv3.Client }
 
 func (e etcd) write(ctx context.Context, key, value string) error {

@@ -1,4 +1,4 @@
-//! Three nodes of Hearth against three of etcd, each loaded through a follower. CPU time and context
+//! Three nodes of Hearth against three of etcd, loaded at all nodes in turn or at one follower. CPU time and context
 //! switches are summed over all three nodes.
 //!
 //! One load generator drives both: the Go program in `cluster-tests/etcd`, which reaches etcd over
@@ -25,18 +25,38 @@ use crate::support::contenders::Contender;
 use crate::support::latency::Latency;
 use crate::support::scratch_dir;
 
-/// The operation, the number of concurrent callers, and the targets: Hearth's rate over etcd's, and etcd's CPU time over
-/// Hearth's.
-type Workload = (&'static str, usize, [f64; 2]);
+/// Where the requests arrive.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Entry {
+    /// In turn, as behind a load balancer.
+    AllNodes,
+    Follower,
+}
 
-const WORKLOADS: [Workload; 4] = [
-    ("write", 1, [0.95, 1.0]),
-    ("write", 64, [1.4, 2.0]),
-    ("write", 256, [1.4, 2.0]),
-    ("read", 64, [1.5, 2.0]),
+/// The operation, its entry, the number of concurrent callers, and the targets: Hearth's rate over etcd's, and etcd's CPU
+/// time over Hearth's.
+type Workload = (&'static str, Entry, usize, [f64; 2]);
+
+const WORKLOADS: [Workload; 7] = [
+    ("write", Entry::AllNodes, 1, [0.9, 1.0]),
+    ("write", Entry::AllNodes, 64, [1.2, 1.0]),
+    ("read", Entry::AllNodes, 64, [1.0, 1.0]),
+    ("write", Entry::Follower, 1, [0.95, 1.0]),
+    ("write", Entry::Follower, 64, [1.4, 2.0]),
+    ("write", Entry::Follower, 256, [1.4, 2.0]),
+    ("read", Entry::Follower, 64, [1.5, 2.0]),
 ];
 
-const PRODUCTION_WORKLOADS: [Workload; 2] = [("write", 1, [1.0, 1.0]), ("write", 64, [1.0, 1.0])];
+const NETWORK_WORKLOADS: [Workload; 3] = [
+    ("write", Entry::AllNodes, 1, [1.25, 1.0]),
+    ("write", Entry::AllNodes, 64, [1.2, 1.0]),
+    ("write", Entry::Follower, 1, [1.4, 1.0]),
+];
+
+const PRODUCTION_WORKLOADS: [Workload; 2] = [
+    ("write", Entry::Follower, 1, [1.0, 1.0]),
+    ("write", Entry::Follower, 64, [1.0, 1.0]),
+];
 
 /// How long the CPU time of idle nodes is observed.
 const IDLE_TIME: Duration = Duration::from_secs(10);
@@ -44,6 +64,7 @@ const IDLE_TIME: Duration = Duration::from_secs(10);
 /// Compares durable writes and linearizable reads, without a warm-up.
 pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     compare(Latency::Local, &WORKLOADS, plan, table);
+    compare(Latency::Network, &NETWORK_WORKLOADS, plan, table);
     compare(Latency::Production, &PRODUCTION_WORKLOADS, plan, table);
 }
 
@@ -57,30 +78,45 @@ fn compare(latency: Latency, workloads: &[Workload], plan: &Plan, table: &mut Ta
     three.await_senior_leader();
     three.await_idle(); // a new node generates its keys
 
+    etcd_follower(&tools, &members); // waits for their election
+
     let name = format!("etcd {}", etcd_version(&tools));
     let hearth_pids: Vec<u32> = three.running().map(Node::pid).collect();
     let etcd_pids: Vec<u32> = members.iter().map(|member| member.server().1).collect();
     let setting = match latency {
         Latency::Local => "",
+        Latency::Network => ", 1 ms round trips",
         Latency::Production => ", 1 ms round trips and syncs",
     };
 
-    for &(operation, callers, targets) in workloads {
+    for &(operation, entry, callers, targets) in workloads {
         let [rate_target, cpu_target] = targets.map(Target::AtLeast);
-        let follower = three.node(three.leader_and_follower().1);
+        let (place, hearth_addresses, etcd_addresses) = match entry {
+            Entry::AllNodes => (
+                "at all nodes",
+                three.running().map(|node| &*node.address).collect(),
+                members.iter().map(|member| &*member.address).collect(),
+            ),
+            Entry::Follower => (
+                "through a follower",
+                vec![&*three.node(three.leader_and_follower().1).address],
+                vec![&*etcd_follower(&tools, &members).address],
+            ),
+        };
+
         let systems = [
-            ("hearth", &follower.address, &hearth_pids),
-            ("etcd", &etcd_follower(&tools, &members).address, &etcd_pids),
+            ("hearth", hearth_addresses.join(","), &hearth_pids),
+            ("etcd", etcd_addresses.join(","), &etcd_pids),
         ];
-        let loads = systems.map(|(system, address, pids)| {
-            LoadProcess::start(&tools, system, operation, address, pids, callers)
+        let loads = systems.map(|(system, addresses, pids)| {
+            LoadProcess::start(&tools, system, operation, &addresses, pids, callers)
         });
-        let [hearth, etcd] = if callers == 1 && latency == Latency::Local {
+        let [hearth, etcd] = if (entry, callers, latency) == (Entry::Follower, 1, Latency::Local) {
             interleave_with_floor(loads, scratch.path(), plan, table)
         } else {
             interleave(loads, plan.rounds)
         };
-        let what = format!("{operation} through a follower, {callers} callers{setting}");
+        let what = format!("{operation} {place}, {callers} callers{setting}");
         let row = format!("{what}: rate, Hearth / etcd");
         table.versus(
             &row,
@@ -218,12 +254,12 @@ impl LoadProcess {
         tools: &Path,
         system: &str,
         operation: &str,
-        address: &str,
+        addresses: &str,
         server_pids: &[u32],
         callers: usize,
     ) -> Self {
         let mut process = Command::new(tools.join("load"))
-            .args([system, operation, address, &callers.to_string()])
+            .args([system, operation, addresses, &callers.to_string()])
             .env("HEARTH_API_SECRET", SECRET)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())

@@ -18,14 +18,16 @@ const CHUNK_BYTES: usize = 64 * 1024;
 pub(crate) enum Latency {
     /// Whatever loopback and the local disk have.
     Local,
-    /// 1 ms more for each round trip between nodes, and for each sync.
+    /// 1 ms more for each round trip between nodes.
+    Network,
+    /// That, and 1 ms more for each sync.
     Production,
 }
 
 impl Latency {
     /// The program to run in place of `program`. It has the same arguments and process id.
     pub(crate) fn program(self, program: &Path, dir: &Path) -> PathBuf {
-        if self == Self::Local {
+        if self != Self::Production {
             return program.to_owned();
         }
 
