@@ -39,7 +39,14 @@ impl ExpiredRanges {
                 has_expired
             });
         }
-        self.retracted.send_replace(state.retracted());
+
+        let retracted = state.retracted();
+        self.retracted.send_if_modified(|known| {
+            let is_new = !known.ptr_eq(&retracted);
+            *known = retracted;
+            is_new
+        });
+
         let erased = state.erased();
         self.messages.send_if_modified(|known| {
             let is_new = !known.erased.ptr_eq(&erased);

@@ -5,8 +5,8 @@ use std::io;
 use std::ops::{Bound, Range, RangeBounds};
 use std::sync::Arc;
 
-use futures_util::stream::{BoxStream, TryReadyChunksError};
-use futures_util::{Stream, StreamExt, TryStreamExt, stream};
+use futures_util::stream::BoxStream;
+use futures_util::{FutureExt, Stream, StreamExt, TryStreamExt, stream};
 use hearth_store::engine::{Keyspace, TableReader, damaged};
 
 use openraft::storage::RaftLogReader;
@@ -210,9 +210,10 @@ impl LogStore {
         entries: impl Stream<Item = io::Result<(Entry, T)>> + Send + Unpin + 's,
     ) -> BoxStream<'s, io::Result<(Entry, T)>> {
         let store = self.clone();
-        let chunks = entries
-            .try_ready_chunks(APPLY_CHUNK)
-            .map_err(|TryReadyChunksError(_, error)| error);
+        let chunks = stream::try_unfold(entries.fuse(), |mut entries| async move {
+            let chunk = ready_chunk(&mut entries).await?;
+            Ok::<_, io::Error>((!chunk.is_empty()).then_some((chunk, entries)))
+        });
 
         let restored = chunks.map_ok(move |chunk| {
             let first = chunk.first().map_or(0, |(entry, _)| entry.log_id.index);
@@ -231,4 +232,18 @@ impl LogStore {
         });
         Box::pin(restored.try_flatten())
     }
+}
+
+/// The next item, and those that are ready behind it. `try_ready_chunks` would allocate [`APPLY_CHUNK`] of them each time.
+async fn ready_chunk<T>(
+    items: &mut (impl Stream<Item = io::Result<T>> + Unpin),
+) -> io::Result<Vec<T>> {
+    let mut chunk = Vec::from_iter(items.try_next().await?);
+
+    while chunk.len() < APPLY_CHUNK
+        && let Some(Some(item)) = items.try_next().now_or_never().transpose()?
+    {
+        chunk.push(item);
+    }
+    Ok(chunk)
 }
