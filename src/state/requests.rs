@@ -25,7 +25,7 @@ const MAX_SMALL_OUTCOME_BYTES: usize = 320;
 const MAX_LARGE_OUTCOMES_BYTES: usize = 16 << 20;
 
 /// See [`super::Proposal::fingerprint`].
-type Fingerprint = Option<[u8; 16]>;
+pub type Fingerprint = Option<[u8; 16]>;
 
 #[derive(Serialize, Deserialize)]
 enum Record {

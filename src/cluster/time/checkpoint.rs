@@ -47,7 +47,7 @@ impl TimeRecorder {
         }
 
         let report = TimeReport {
-            now,
+            time: now,
             previous,
             elapsed_ms,
         };

@@ -45,11 +45,11 @@ pub fn command() -> BoxedStrategy<Command> {
             .prop_map(|(node, zone)| Command::SetZone(NodeZone { node, zone })),
         proptest::option::of(1..12u64).prop_map(Command::PinLeader),
         Just(Command::RecordBackup),
-        (0..3i64, proptest::option::of(0..3i64), 0..3u64).prop_map(|(now, previous, elapsed)| {
+        (0..3i64, proptest::option::of(0..3i64), 0..3u64).prop_map(|(at, previous, elapsed)| {
             // Two days apart, so that each step is a jump.
             let time = |step: i64| Timestamp(step * 2 * hearth_base::clock::DAY_MS);
             Command::RecordTime(TimeReport {
-                now: time(now),
+                time: time(at),
                 previous: previous.map(time),
                 elapsed_ms: elapsed * 100_000_000,
             })

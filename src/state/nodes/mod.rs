@@ -252,9 +252,10 @@ impl Nodes {
         self.time
     }
 
-    /// The time at which to measure the age of data before deleting it: `now`, unless a jump holds deletions.
-    pub fn deletion_time(&self, now: Timestamp) -> Timestamp {
-        self.time.map_or(now, |time| time.deletion_time(now))
+    /// The time at which to measure the age of data before deleting it: `time`, unless a jump holds deletions.
+    pub fn deletion_time(&self, time: Timestamp) -> Timestamp {
+        self.time
+            .map_or(time, |checkpoint| checkpoint.deletion_time(time))
     }
 
     fn record_time(&mut self, report: TimeReport) -> Result<Output, Refusal> {

@@ -14,7 +14,7 @@ const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(3600);
 /// The leader's reading of cluster time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TimeReport {
-    pub now: Timestamp,
+    pub time: Timestamp,
     /// The time of the checkpoint that it follows.
     pub previous: Option<Timestamp>,
     /// How much of the time since then the leader has seen pass on its monotonic clock.
@@ -42,8 +42,8 @@ impl DeletionHold {
     }
 
     /// It has lasted its day, or the clocks have been set back.
-    fn has_ended(&self, now: Timestamp) -> bool {
-        now >= self.until() || !is_jump(self.from, now)
+    fn has_ended(&self, time: Timestamp) -> bool {
+        time >= self.until() || !is_jump(self.from, time)
     }
 }
 
@@ -62,50 +62,50 @@ impl TimeCheckpoint {
 
     /// The checkpoint that follows `previous`.
     pub(super) fn after(previous: Option<Self>, report: TimeReport) -> Self {
-        let now = report.now;
+        let time = report.time;
         let Some(previous) = previous else {
             return Self {
-                unverified_start: Some(now),
-                ..Self::confirmed(now)
+                unverified_start: Some(time),
+                ..Self::confirmed(time)
             };
         };
 
         let expected = previous.at.later(Duration::from_millis(report.elapsed_ms));
         let hold = match previous.hold {
             // A second jump does not vouch for the first.
-            held if is_jump(expected, now) => Some(DeletionHold {
+            held if is_jump(expected, time) => Some(DeletionHold {
                 from: held.map_or(expected, |held| held.from),
-                to: now,
+                to: time,
             }),
-            Some(held) if held.has_ended(now) => None,
+            Some(held) if held.has_ended(time) => None,
             // A partial correction must not prolong the hold by its own size.
             Some(held) => Some(DeletionHold {
-                to: held.to.min(now),
+                to: held.to.min(time),
                 ..held
             }),
             None => None,
         };
 
         Self {
-            at: now,
+            at: time,
             hold,
             ..previous
         }
     }
 
     /// Whether the leader should record the time again.
-    pub fn is_due(&self, now: Timestamp) -> bool {
+    pub fn is_due(&self, time: Timestamp) -> bool {
         let recent = self.at.earlier(CHECKPOINT_INTERVAL)..self.at.later(CHECKPOINT_INTERVAL);
-        !recent.contains(&now) || self.hold.is_some_and(|hold| hold.has_ended(now))
+        !recent.contains(&time) || self.hold.is_some_and(|hold| hold.has_ended(time))
     }
 
     /// The time at which the age of data is measured before it is deleted.
-    pub(super) fn deletion_time(&self, now: Timestamp) -> Timestamp {
+    pub(super) fn deletion_time(&self, time: Timestamp) -> Timestamp {
         match self.hold {
-            Some(hold) => now.min(hold.from),
+            Some(hold) => time.min(hold.from),
             // The leader has yet to record this jump.
-            None if is_jump(self.at, now) => self.at,
-            None => now,
+            None if is_jump(self.at, time) => self.at,
+            None => time,
         }
     }
 }
@@ -122,7 +122,7 @@ mod tests {
 
         for &(hour, elapsed) in reports {
             let report = TimeReport {
-                now: Timestamp(hour * HOUR),
+                time: Timestamp(hour * HOUR),
                 previous: Some(checkpoint.at),
                 elapsed_ms: elapsed * HOUR.unsigned_abs(),
             };
@@ -160,9 +160,9 @@ mod tests {
     #[test]
     fn a_jump_holds_deletions_before_it_is_recorded() {
         let checkpoint = TimeCheckpoint::confirmed(Timestamp(0));
-        let now = Timestamp(25 * HOUR);
+        let time = Timestamp(25 * HOUR);
 
-        assert!(checkpoint.is_due(now));
-        assert_eq!(checkpoint.deletion_time(now), Timestamp(0));
+        assert!(checkpoint.is_due(time));
+        assert_eq!(checkpoint.deletion_time(time), Timestamp(0));
     }
 }
