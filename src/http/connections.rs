@@ -8,6 +8,7 @@
 //! receiving a large response counts as active while it makes progress.
 
 use std::any::Any;
+use std::io;
 use std::net::{Shutdown, TcpStream};
 use std::os::fd::AsFd;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -25,8 +26,10 @@ use tokio_rustls::server::TlsStream;
 /// How often to check for idle connections.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How many connections beyond the limit are accepted. Each ends after one response.
-const RESERVE: usize = 32;
-/// How long one of them may take to send its request.
+const RESERVE: usize = 64;
+/// How long one of them may stay silent. Those that never speak would otherwise take the whole reserve.
+const RESERVE_FIRST_BYTE_TIMEOUT: Duration = Duration::from_millis(200);
+/// How long one of them may take to complete its request.
 const RESERVE_IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long its request waits for another connection to close, so that a burst is served.
 const SLOT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -111,6 +114,8 @@ struct Limit {
     max: usize,
     reserve: usize,
     slots: Arc<Semaphore>,
+    /// All sockets, also those in the reserve or in a TLS handshake.
+    accepted: AtomicUsize,
     last_refusal: Mutex<Option<Instant>>,
 }
 
@@ -118,6 +123,16 @@ impl Limit {
     fn is_overloaded(&self) -> bool {
         let last_refusal = *self.last_refusal.lock();
         last_refusal.is_some_and(|at| at.elapsed() < OVERLOAD_PERIOD)
+    }
+}
+
+/// Counts a socket from `accept` until it is dropped.
+#[derive(Debug)]
+pub(crate) struct AcceptedSocket(Arc<Limit>);
+
+impl Drop for AcceptedSocket {
+    fn drop(&mut self) {
+        self.0.accepted.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
@@ -145,6 +160,7 @@ impl Connections {
             max,
             reserve,
             slots: Arc::new(Semaphore::new(max)),
+            accepted: AtomicUsize::new(0),
             last_refusal: Mutex::default(),
         };
 
@@ -167,6 +183,20 @@ impl Connections {
     /// How many the server accepts, including the reserve.
     pub(super) fn capacity(&self) -> usize {
         self.limit.max + self.limit.reserve
+    }
+
+    /// Counts a socket before its first byte is read.
+    ///
+    /// # Errors
+    /// It is beyond the limit, and stays silent.
+    pub(super) async fn admit(&self, socket: &Socket) -> io::Result<AcceptedSocket> {
+        let others = self.limit.accepted.fetch_add(1, Ordering::Relaxed);
+        let accepted = AcceptedSocket(Arc::clone(&self.limit));
+
+        if self.limit.reserve > 0 && others >= self.limit.max {
+            timeout(RESERVE_FIRST_BYTE_TIMEOUT, socket.readable()).await??;
+        }
+        Ok(accepted)
     }
 
     /// Adds a new connection; its requests find it in `data`.

@@ -29,7 +29,7 @@ use tokio_rustls::server::TlsStream;
 
 use super::HttpService;
 use super::body::{GuardedBody, share};
-use super::connections::{Connection, Connections};
+use super::connections::{AcceptedSocket, Connection, Connections};
 use super::encryption::{self, CertificateSource, Handshakes};
 use super::local::LocalUser;
 use super::read_ahead;
@@ -178,22 +178,24 @@ fn add_listener(
 ) -> io::Result<ServerBuilder> {
     match listener {
         Listener::Port(listener) => server.listen(NAME, listener, move || {
-            let accept = async |io: TcpStream| {
-                let peer = admit(&io)?;
-                Ok::<_, DispatchError>((Stream::new(io, peer), Protocol::Http1, peer))
-            };
+            let connections = protocol.connections.clone();
+            let accept = move |io: TcpStream| accept_plain(io, connections.clone());
             contain_panics(fn_service(accept).and_then(protocol.clone().service()))
         }),
         Listener::Encrypted(listener, certificate) => {
             let handshakes = Arc::new(Handshakes::new(certificate));
             server.listen(NAME, listener, move || {
                 let handshakes = Arc::clone(&handshakes);
-                let accept = move |io: TcpStream| accept_tls(io, Arc::clone(&handshakes));
+                let connections = protocol.connections.clone();
+                let accept = move |io: TcpStream| {
+                    accept_tls(io, connections.clone(), Arc::clone(&handshakes))
+                };
                 contain_panics(fn_service(accept).and_then(protocol.clone().service()))
             })
         }
         Listener::Socket(listener) => server.listen_uds(NAME, listener, move || {
-            let accept = async |io: UnixStream| Ok((Stream::new(io, None), Protocol::Http1, None));
+            let accept =
+                async |io: UnixStream| Ok((Stream::new(io, None, None), Protocol::Http1, None));
             contain_panics(fn_service(accept).and_then(protocol.clone().service()))
         }),
         Listener::Several(all) => all.into_iter().try_fold(server, |server, one| {
@@ -215,8 +217,11 @@ where
     })
 }
 
-/// Prepares a new connection, and returns the client's address. The error closes the node's own probe, which answers it.
-fn admit(io: &TcpStream) -> io::Result<Option<SocketAddr>> {
+/// Prepares a new connection, and returns the client's address. An error closes it, which answers the node's own probe.
+async fn admit(
+    io: &TcpStream,
+    connections: &Connections,
+) -> io::Result<(Option<SocketAddr>, AcceptedSocket)> {
     let peer = io.peer_addr().ok();
     if peer.is_some_and(port_probe::is_probe) {
         return Err(io::ErrorKind::ConnectionAborted.into());
@@ -225,16 +230,25 @@ fn admit(io: &TcpStream) -> io::Result<Option<SocketAddr>> {
     // Without `TCP_NODELAY`, the last segment of a response waits for the client to
     // acknowledge the previous one.
     let _ = io.set_nodelay(true); // fails only if already closed
-    Ok(peer)
+    Ok((peer, connections.admit(io).await?))
+}
+
+async fn accept_plain(
+    io: TcpStream,
+    connections: Connections,
+) -> Result<Accepted<TcpStream>, DispatchError> {
+    let (peer, accepted) = admit(&io, &connections).await?;
+    Ok((Stream::new(io, peer, Some(accepted)), Protocol::Http1, peer))
 }
 
 async fn accept_tls(
     io: TcpStream,
+    connections: Connections,
     handshakes: Arc<Handshakes>,
 ) -> Result<Accepted<TlsStream<TcpStream>>, DispatchError> {
-    let peer = admit(&io)?;
+    let (peer, accepted) = admit(&io, &connections).await?;
     let io = handshakes.accept(io).await?;
-    Ok((Stream::new(io, peer), Protocol::Http1, peer))
+    Ok((Stream::new(io, peer, Some(accepted)), Protocol::Http1, peer))
 }
 
 /// The HTTP configuration shared by all connections.

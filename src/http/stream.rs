@@ -12,6 +12,7 @@ use hearth_base::panics::failpoint;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::Notify;
 
+use super::connections::AcceptedSocket;
 use super::read_ahead::ReadAhead;
 use super::refusal;
 use super::target::TargetEscaper;
@@ -29,6 +30,7 @@ pub(crate) struct Stream<T> {
     /// The unwritten rest of an error response.
     refusal: Bytes,
     pub end_of_input: EndOfInput,
+    _accepted: Option<AcceptedSocket>,
 }
 
 /// Notified when the client has closed its side of a connection.
@@ -45,7 +47,7 @@ pub async fn disconnected(request: &HttpRequest) {
 }
 
 impl<T> Stream<T> {
-    pub(crate) fn new(io: T, peer: Option<SocketAddr>) -> Self {
+    pub(crate) fn new(io: T, peer: Option<SocketAddr>, accepted: Option<AcceptedSocket>) -> Self {
         Self {
             io,
             targets: TargetEscaper::default(),
@@ -54,6 +56,7 @@ impl<T> Stream<T> {
             peer,
             refusal: Bytes::new(),
             end_of_input: EndOfInput::default(),
+            _accepted: accepted,
         }
     }
 }

@@ -158,7 +158,7 @@ async fn a_full_port_answers_probes_and_refuses_other_requests() {
     assert!(connections.is_full());
 
     // Each response closes its connection, or the reserve would run out.
-    for (path, status) in [("/probe", "200"), ("/a", "503")].repeat(40) {
+    for (path, status) in [("/probe", "200"), ("/a", "503")].repeat(70) {
         let mut response = String::new();
         let mut stream = connect(address, &format!("GET {path} HTTP/1.1"));
         stream.read_to_string(&mut response).unwrap();
@@ -166,6 +166,13 @@ async fn a_full_port_answers_probes_and_refuses_other_requests() {
             response.starts_with(&format!("HTTP/1.1 {status}")),
             "{response}"
         );
+    }
+
+    // Silent connections are closed, so that they do not keep a probe in the backlog.
+    let silent = [(); 100].map(|()| TcpStream::connect(address).unwrap());
+    read_until(&mut connect(address, "GET /probe HTTP/1.1"), "first");
+    for mut stream in silent {
+        assert_eq!(stream.read(&mut [0]).unwrap(), 0);
     }
 
     let own_probe = hearth_base::port_probe::Probe::connect(address).await;
