@@ -126,10 +126,15 @@ impl ClusterSettings {
 
 impl Serve {
     pub(crate) fn run(self) -> Result<(), Failure> {
+        #[cfg(target_os = "linux")]
+        scheduling::use_batch_policy();
+
+        // This early, so that even a configuration error cannot wait for the reader of the log.
+        telemetry::output::start()?;
+
         let (mut config, mut options) = self.settings.load()?;
         options.restore_access = self.restore_access;
 
-        telemetry::output::start()?;
         telemetry::start(&config.log)?;
         #[cfg(target_os = "linux")]
         huge_pages::disable();
@@ -137,8 +142,6 @@ impl Serve {
         let _exporter = crate::otlp::Exporter::start(&config)?;
 
         open_files::raise_limit(&mut config);
-        #[cfg(target_os = "linux")]
-        scheduling::use_batch_policy();
         scheduling_delay::start()?;
 
         let runtime = tokio::runtime::Builder::new_multi_thread()

@@ -29,7 +29,5 @@ pub(crate) fn use_batch_policy() {
     let Some(priority) = scale.into_iter().find(same) else {
         return;
     };
-    if let Err(error) = set_thread_priority_and_policy(thread_native_id(), priority, policy) {
-        tracing::debug!(?error, "cannot use SCHED_BATCH");
-    }
+    let _ = set_thread_priority_and_policy(thread_native_id(), priority, policy);
 }
