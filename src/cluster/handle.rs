@@ -208,6 +208,7 @@ impl Cluster {
 
         self.start_seed_check(config.seeds.clone());
         self.start_identity_check(config.seeds.clone(), announcer.advertise.clone());
+        self.start_saving_absences();
         self.start_peer_checks();
 
         let mut tasks = self.tasks.lock().await;

@@ -59,7 +59,7 @@ mod role_changes;
 mod scrub;
 mod server;
 mod set_aside;
-mod small_file;
+pub mod small_file;
 mod snapshot;
 mod start;
 mod state_machine;

@@ -7,7 +7,7 @@ use std::path::Path;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-pub(crate) fn read<T: DeserializeOwned>(dir: &Path, name: &str) -> io::Result<Option<T>> {
+pub fn read<T: DeserializeOwned>(dir: &Path, name: &str) -> io::Result<Option<T>> {
     let bytes = match fs::read(dir.join(name)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         bytes => bytes?,
@@ -19,7 +19,7 @@ pub(crate) fn read<T: DeserializeOwned>(dir: &Path, name: &str) -> io::Result<Op
 }
 
 /// Replaces the file durably.
-pub(crate) fn write(dir: &Path, name: &str, value: &impl Serialize) -> io::Result<()> {
+pub fn write(dir: &Path, name: &str, value: &impl Serialize) -> io::Result<()> {
     let mut bytes = postcard::to_stdvec(value).map_err(io::Error::other)?;
     bytes.extend(crc32fast::hash(&bytes).to_be_bytes());
     let temporary = dir.join(name).with_extension("tmp");
@@ -30,7 +30,7 @@ pub(crate) fn write(dir: &Path, name: &str, value: &impl Serialize) -> io::Resul
     File::open(dir)?.sync_all()
 }
 
-pub(crate) fn remove(dir: &Path, name: &str) -> io::Result<()> {
+pub fn remove(dir: &Path, name: &str) -> io::Result<()> {
     match fs::remove_file(dir.join(name)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         removed => removed,

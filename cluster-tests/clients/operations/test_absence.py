@@ -53,6 +53,7 @@ def restored(nodes, node):
     await_health(nodes)
 
 
+@pytest.mark.smoke
 def test_a_killed_node_has_a_reason_a_time_and_advice_that_names_it(nodes, tmp_path):
     *others, lost = nodes
     with restored(nodes, lost) as name:
@@ -88,6 +89,17 @@ def test_a_panic_and_a_failed_start_leave_their_errors(nodes):
         assert exits(failing) == -signal.SIGABRT
         assert "injected panic at apply.rs" in absence(others, name, "fatal_error")["message"]
         assert "cluster remove" not in finding(others[0], "members")["remedy"]
+
+        # A power cut of the others loses neither the name, nor the error, nor the time.
+        known = absence(others, name, "fatal_error")
+        for node in others:
+            file = node.data / "absences"
+            eventually(lambda file=file: file.exists() and b"injected panic" in file.read_bytes(), "the saved absence")
+        for node in others:
+            crash(node)
+        for node in others:
+            node.resume()
+        assert abs(absence(others, name, "fatal_error")["sinceTime"] - known["sinceTime"]) < 2000
 
         set_option(failing, "--domain", "other.example")
         failing._start()

@@ -164,6 +164,20 @@ impl Contacts {
         })
     }
 
+    /// Whether the process that has sent this status has reported its exit since.
+    pub(super) fn has_exited(&self, status: &StatusResponse) -> bool {
+        let contacts = self.0.lock();
+        let exit = contacts
+            .get(&status.node)
+            .and_then(|contact| contact.exit.as_ref());
+        exit.is_some_and(|exit| exit.process == status.process)
+    }
+
+    /// Adds what this node knew before its start.
+    pub(super) fn restore(&self, saved: &Contact) {
+        self.update(saved.node, |own| merge(own, saved));
+    }
+
     /// Keeps only the members that match.
     pub(crate) fn retain(&self, is_member: impl Fn(NodeId) -> bool) {
         self.0.lock().retain(|node, _| is_member(*node));
@@ -191,6 +205,13 @@ impl Contacts {
             // A process still answers for a moment after it has reported its exit.
             contact.exit.take_if(|exit| exit.process != status.process);
         });
+    }
+
+    /// Dates the failed calls anew, once this node knows cluster time. Until then it has used its own clock.
+    pub(super) fn redate_failures(&self) {
+        for contact in self.0.lock().values_mut() {
+            contact.failing_since = contact.failing_since.map(|_| Timestamp::now().millis());
+        }
     }
 
     /// Records the outcome of a direct request for a member's status.

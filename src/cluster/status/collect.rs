@@ -381,7 +381,8 @@ impl Cluster {
         let (now, applied) = (self.group.now(), self.group.applied());
         let pushed = ids
             .into_iter()
-            .filter_map(|id| self.peers.pushed.get(id, now, applied));
+            .filter_map(|id| self.peers.pushed.get(id, now, applied))
+            .filter(|status| !self.group.contacts().has_exited(status));
         // A later status of a node replaces an earlier one.
         let all = pushed.chain(direct).chain(further);
         all.map(|response| (response.node, response)).collect()

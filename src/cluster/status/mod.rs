@@ -1,6 +1,7 @@
 //! The status of the cluster and of each member, as `hearth cluster status` shows it.
 
 pub(crate) mod absence;
+mod absence_file;
 mod collect;
 pub(crate) mod names;
 pub(crate) mod pushed;
