@@ -43,6 +43,7 @@ EXCEPTIONS = [
         IGNORED,
         "retention holds nothing back on a new node, so the real request changes nothing either",
     ),
+    Excepted("POST /cluster/time/confirmation", "?dryRun", IGNORED, "without a jump of the clock, there is no hold to end"),
     Excepted(
         "GET /cluster/incidents, GET /cluster/nodes, GET /federation/links, GET /oidc/bindings",
         "?after, ?fields, ?filter, ?limit, ?sort",

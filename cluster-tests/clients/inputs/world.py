@@ -32,6 +32,10 @@ class Response:
     def body(self):
         if self.content and self.headers.get_content_type() == JSON:
             return json.loads(self.content)
+
+        # A batch of log entries begins with the current time, which must not make the whole of it noise.
+        if self.content.startswith(b"HRTHLOG"):
+            return [self.content[start : start + 256].hex() for start in range(0, len(self.content), 256)]
         return self.content.decode(errors="replace")
 
 

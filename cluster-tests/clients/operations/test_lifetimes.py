@@ -5,7 +5,7 @@ from datetime import timedelta
 
 import pytest
 
-from harness.chat_api import Audit, account, archived, bearer, call, create_key, get, hibernate, online
+from harness.chat_api import Audit, account, archived, bearer, call, create_key, hibernate, online
 from harness.console import Visitor
 from harness.faults.clock import Clock
 from harness.login_tokens import issue

@@ -127,6 +127,8 @@ class ConverseChat(ConverseWindow):
 
     def retract(self, text):
         self.has(True, "press", ".chat-msg__action-retract", text)
+        # A dialog that is still fading in does not close.
+        self.has(True, "isDialogOpen")
         self.has(True, "press", ".modal.show .confirm [type=submit]")
         self.has(False, "exists", ".modal.show, .modal-backdrop")
 

@@ -22,6 +22,7 @@ function describe(message) {
 Object.assign(window.device, {
   shown: () => all(".chat-msg").map(describe),
   exists: (css) => all(css).length > 0,
+  isDialogOpen: () => all(".modal.show").some((dialog) => dialog.getAnimations({ subtree: true }).length === 0),
   draft: () => document.querySelector(".chat-textarea").value,
   isOpen: (jid) => boxes().some((box) => box.model?.get("jid") === jid && box.querySelector(".chat-textarea")),
   countOpen: () => boxes().length,
