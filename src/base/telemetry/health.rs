@@ -273,7 +273,7 @@ checks! {
     /// not answered the node's own probe for 10 seconds, or if the node has no file descriptor left. It is a warning if the
     /// node has never been able to connect to that port.
     Listeners = "listeners", Degraded, about Node by EachNode, impact None,
-        "If a port is full, find the client that holds the connections, or raise `limits.connections`, `xmpp.connections`, `xmpp.logins` or `web.connections`. Without file descriptors, raise the limit on open files. If a port does not answer, check that the firewall allows local connections, or restart the node.";
+        "If a port is full, find the client that holds the connections, or raise `limits.connections`, `xmpp.connections`, `xmpp.logins` or `web.connections`. Without file descriptors, raise the limit on open files. If a port does not answer, check that the machine still has its address and that the firewall allows local connections, or restart the node.";
     /// A write to a node's standard error has been waiting for 5 seconds, or the node has dropped log lines within the
     /// last 15 seconds. It keeps serving.
     Logging = "logging", Warning, about Node by EachNode, impact None,
