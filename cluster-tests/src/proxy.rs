@@ -148,6 +148,13 @@ impl Network {
             .for_each(|other| self.set_both(node, other, link_state));
     }
 
+    /// Sets the directions from all other nodes to this one.
+    pub fn set_inbound(&self, node: usize, link_state: LinkState) {
+        for other in (0..self.nodes).filter(|other| *other != node) {
+            self.set(other, node, link_state);
+        }
+    }
+
     /// Heals every direction.
     pub fn heal(&self) {
         for state in self

@@ -88,6 +88,9 @@ pub struct Joined {
 pub struct Proposals {
     #[prost(message, repeated, tag = "1")]
     pub proposals: ::prost::alloc::vec::Vec<Proposal>,
+    /// Whether the sender commits by itself after a `Durable` notice. Releases before 0.7 do not.
+    #[prost(bool, tag = "2")]
+    pub wants_durable: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Proposal {
@@ -105,6 +108,18 @@ pub struct Proposal {
 pub struct Answers {
     #[prost(message, repeated, tag = "1")]
     pub answers: ::prost::alloc::vec::Vec<Answer>,
+    #[prost(message, optional, tag = "2")]
+    pub durable: ::core::option::Option<Durable>,
+}
+/// The leader has synced its log up to this entry of its own term, and is a majority together with the receiver.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Durable {
+    #[prost(uint64, tag = "1")]
+    pub term: u64,
+    #[prost(uint64, tag = "2")]
+    pub leader: u64,
+    #[prost(uint64, tag = "3")]
+    pub index: u64,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Answer {
@@ -650,8 +665,10 @@ pub struct DiagnosticsResponse {
     pub warnings: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
     /// The operating system, CPU count, uptime and limits of the process.
     #[prost(map = "string, string", tag = "4")]
-    pub system:
-        ::std::collections::HashMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
+    pub system: ::std::collections::HashMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ReadTableRequest {
@@ -762,10 +779,10 @@ pub mod cluster_client {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
-        clippy::double_must_use
+        clippy::double_must_use,
     )]
-    use tonic::codegen::http::Uri;
     use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
     #[derive(Debug, Clone)]
     pub struct ClusterClient<T> {
         inner: tonic::client::Grpc<T>,
@@ -804,13 +821,14 @@ pub mod cluster_client {
             F: tonic::service::Interceptor,
             T::ResponseBody: Default,
             T: tonic::codegen::Service<
-                    http::Request<tonic::body::Body>,
-                    Response = http::Response<
-                        <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
-                    >,
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
                 >,
-            <T as tonic::codegen::Service<http::Request<tonic::body::Body>>>::Error:
-                Into<StdError> + std::marker::Send + std::marker::Sync,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
         {
             ClusterClient::new(InterceptedService::new(inner, interceptor))
         }
@@ -850,11 +868,18 @@ pub mod cluster_client {
             &mut self,
             request: impl tonic::IntoRequest<super::ProbeRequest>,
         ) -> std::result::Result<tonic::Response<super::ProbeResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| {
-                tonic::Status::unknown(format!("Service was not ready: {}", e.into()))
-            })?;
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/hearth.cluster.v1.Cluster/Probe");
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/Probe",
+            );
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "Probe"));
@@ -865,11 +890,18 @@ pub mod cluster_client {
             &mut self,
             request: impl tonic::IntoRequest<super::JoinRequest>,
         ) -> std::result::Result<tonic::Response<super::JoinResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| {
-                tonic::Status::unknown(format!("Service was not ready: {}", e.into()))
-            })?;
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/hearth.cluster.v1.Cluster/Join");
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/Join",
+            );
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "Join"));
@@ -883,11 +915,18 @@ pub mod cluster_client {
             tonic::Response<tonic::codec::Streaming<super::Answers>>,
             tonic::Status,
         > {
-            self.inner.ready().await.map_err(|e| {
-                tonic::Status::unknown(format!("Service was not ready: {}", e.into()))
-            })?;
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/hearth.cluster.v1.Cluster/Propose");
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/Propose",
+            );
             let mut req = request.into_streaming_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "Propose"));
@@ -897,12 +936,22 @@ pub mod cluster_client {
         pub async fn read_index(
             &mut self,
             request: impl tonic::IntoRequest<super::ReadIndexRequest>,
-        ) -> std::result::Result<tonic::Response<super::ReadIndexResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| {
-                tonic::Status::unknown(format!("Service was not ready: {}", e.into()))
-            })?;
+        ) -> std::result::Result<
+            tonic::Response<super::ReadIndexResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/hearth.cluster.v1.Cluster/ReadIndex");
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/ReadIndex",
+            );
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "ReadIndex"));
@@ -912,12 +961,22 @@ pub mod cluster_client {
         pub async fn heartbeat(
             &mut self,
             request: impl tonic::IntoRequest<super::HeartbeatRequest>,
-        ) -> std::result::Result<tonic::Response<super::HeartbeatResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| {
-                tonic::Status::unknown(format!("Service was not ready: {}", e.into()))
-            })?;
+        ) -> std::result::Result<
+            tonic::Response<super::HeartbeatResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/hearth.cluster.v1.Cluster/Heartbeat");
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/Heartbeat",
+            );
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "Heartbeat"));
@@ -929,11 +988,18 @@ pub mod cluster_client {
             &mut self,
             request: impl tonic::IntoRequest<super::PingRequest>,
         ) -> std::result::Result<tonic::Response<super::PingResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| {
-                tonic::Status::unknown(format!("Service was not ready: {}", e.into()))
-            })?;
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/hearth.cluster.v1.Cluster/Ping");
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/Ping",
+            );
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "Ping"));
@@ -943,12 +1009,22 @@ pub mod cluster_client {
         pub async fn suspects(
             &mut self,
             request: impl tonic::IntoRequest<super::SuspectsRequest>,
-        ) -> std::result::Result<tonic::Response<super::SuspectsResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| {
-                tonic::Status::unknown(format!("Service was not ready: {}", e.into()))
-            })?;
+        ) -> std::result::Result<
+            tonic::Response<super::SuspectsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/hearth.cluster.v1.Cluster/Suspects");
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/Suspects",
+            );
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "Suspects"));
@@ -959,11 +1035,18 @@ pub mod cluster_client {
             &mut self,
             request: impl tonic::IntoRequest<super::StatusRequest>,
         ) -> std::result::Result<tonic::Response<super::StatusResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| {
-                tonic::Status::unknown(format!("Service was not ready: {}", e.into()))
-            })?;
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/hearth.cluster.v1.Cluster/Status");
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/Status",
+            );
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "Status"));
@@ -974,11 +1057,18 @@ pub mod cluster_client {
             &mut self,
             request: impl tonic::IntoRequest<super::ShareRequest>,
         ) -> std::result::Result<tonic::Response<super::ShareResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| {
-                tonic::Status::unknown(format!("Service was not ready: {}", e.into()))
-            })?;
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/hearth.cluster.v1.Cluster/Share");
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/Share",
+            );
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "Share"));
@@ -988,12 +1078,22 @@ pub mod cluster_client {
         pub async fn transfer(
             &mut self,
             request: impl tonic::IntoRequest<super::TransferRequest>,
-        ) -> std::result::Result<tonic::Response<super::TransferResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| {
-                tonic::Status::unknown(format!("Service was not ready: {}", e.into()))
-            })?;
+        ) -> std::result::Result<
+            tonic::Response<super::TransferResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/hearth.cluster.v1.Cluster/Transfer");
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/Transfer",
+            );
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "Transfer"));
@@ -1004,11 +1104,18 @@ pub mod cluster_client {
             &mut self,
             request: impl tonic::IntoRequest<super::RemoveRequest>,
         ) -> std::result::Result<tonic::Response<super::RemoveResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| {
-                tonic::Status::unknown(format!("Service was not ready: {}", e.into()))
-            })?;
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/hearth.cluster.v1.Cluster/Remove");
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/Remove",
+            );
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "Remove"));
@@ -1019,11 +1126,18 @@ pub mod cluster_client {
             &mut self,
             request: impl tonic::IntoRequest<super::DrainRequest>,
         ) -> std::result::Result<tonic::Response<super::DrainResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| {
-                tonic::Status::unknown(format!("Service was not ready: {}", e.into()))
-            })?;
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/hearth.cluster.v1.Cluster/Drain");
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/Drain",
+            );
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "Drain"));
@@ -1033,12 +1147,22 @@ pub mod cluster_client {
         pub async fn history(
             &mut self,
             request: impl tonic::IntoRequest<super::HistoryRequest>,
-        ) -> std::result::Result<tonic::Response<super::HistoryResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| {
-                tonic::Status::unknown(format!("Service was not ready: {}", e.into()))
-            })?;
+        ) -> std::result::Result<
+            tonic::Response<super::HistoryResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/hearth.cluster.v1.Cluster/History");
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/History",
+            );
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "History"));
@@ -1048,14 +1172,22 @@ pub mod cluster_client {
         pub async fn diagnostics(
             &mut self,
             request: impl tonic::IntoRequest<super::DiagnosticsRequest>,
-        ) -> std::result::Result<tonic::Response<super::DiagnosticsResponse>, tonic::Status>
-        {
-            self.inner.ready().await.map_err(|e| {
-                tonic::Status::unknown(format!("Service was not ready: {}", e.into()))
-            })?;
+        ) -> std::result::Result<
+            tonic::Response<super::DiagnosticsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path =
-                http::uri::PathAndQuery::from_static("/hearth.cluster.v1.Cluster/Diagnostics");
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/Diagnostics",
+            );
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "Diagnostics"));
@@ -1065,12 +1197,22 @@ pub mod cluster_client {
         pub async fn read_table(
             &mut self,
             request: impl tonic::IntoRequest<super::ReadTableRequest>,
-        ) -> std::result::Result<tonic::Response<super::ReadTableResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| {
-                tonic::Status::unknown(format!("Service was not ready: {}", e.into()))
-            })?;
+        ) -> std::result::Result<
+            tonic::Response<super::ReadTableResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/hearth.cluster.v1.Cluster/ReadTable");
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/ReadTable",
+            );
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "ReadTable"));
@@ -1080,12 +1222,22 @@ pub mod cluster_client {
         pub async fn compact(
             &mut self,
             request: impl tonic::IntoRequest<super::CompactRequest>,
-        ) -> std::result::Result<tonic::Response<super::CompactResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| {
-                tonic::Status::unknown(format!("Service was not ready: {}", e.into()))
-            })?;
+        ) -> std::result::Result<
+            tonic::Response<super::CompactResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/hearth.cluster.v1.Cluster/Compact");
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/Compact",
+            );
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "Compact"));
@@ -1095,14 +1247,22 @@ pub mod cluster_client {
         pub async fn check_rejoin(
             &mut self,
             request: impl tonic::IntoRequest<super::CheckRejoinRequest>,
-        ) -> std::result::Result<tonic::Response<super::CheckRejoinResponse>, tonic::Status>
-        {
-            self.inner.ready().await.map_err(|e| {
-                tonic::Status::unknown(format!("Service was not ready: {}", e.into()))
-            })?;
+        ) -> std::result::Result<
+            tonic::Response<super::CheckRejoinResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path =
-                http::uri::PathAndQuery::from_static("/hearth.cluster.v1.Cluster/CheckRejoin");
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/CheckRejoin",
+            );
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "CheckRejoin"));
@@ -1113,11 +1273,18 @@ pub mod cluster_client {
             &mut self,
             request: impl tonic::IntoRequest<super::ScrubRequest>,
         ) -> std::result::Result<tonic::Response<super::ScrubResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| {
-                tonic::Status::unknown(format!("Service was not ready: {}", e.into()))
-            })?;
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/hearth.cluster.v1.Cluster/Scrub");
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/Scrub",
+            );
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "Scrub"));
@@ -1127,14 +1294,22 @@ pub mod cluster_client {
         pub async fn find_damage(
             &mut self,
             request: impl tonic::IntoRequest<super::FindDamageRequest>,
-        ) -> std::result::Result<tonic::Response<super::FindDamageResponse>, tonic::Status>
-        {
-            self.inner.ready().await.map_err(|e| {
-                tonic::Status::unknown(format!("Service was not ready: {}", e.into()))
-            })?;
+        ) -> std::result::Result<
+            tonic::Response<super::FindDamageResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path =
-                http::uri::PathAndQuery::from_static("/hearth.cluster.v1.Cluster/FindDamage");
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/FindDamage",
+            );
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "FindDamage"));
@@ -1145,12 +1320,18 @@ pub mod cluster_client {
             &mut self,
             request: impl tonic::IntoRequest<super::ExitRequest>,
         ) -> std::result::Result<tonic::Response<super::ExitResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| {
-                tonic::Status::unknown(format!("Service was not ready: {}", e.into()))
-            })?;
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path =
-                http::uri::PathAndQuery::from_static("/hearth.cluster.v1.Cluster/ReportExit");
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/ReportExit",
+            );
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "ReportExit"));
@@ -1166,7 +1347,7 @@ pub mod cluster_server {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
-        clippy::double_must_use
+        clippy::double_must_use,
     )]
     use tonic::codegen::*;
     /// Generated trait containing gRPC methods that should be implemented for use with ClusterServer.
@@ -1185,7 +1366,8 @@ pub mod cluster_server {
         /// Server streaming response type for the Propose method.
         type ProposeStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<super::Answers, tonic::Status>,
-            > + std::marker::Send
+            >
+            + std::marker::Send
             + 'static;
         /// Forwards proposals to the leader. Each answer carries the ticket of its proposal.
         async fn propose(
@@ -1196,12 +1378,18 @@ pub mod cluster_server {
         async fn read_index(
             &self,
             request: tonic::Request<super::ReadIndexRequest>,
-        ) -> std::result::Result<tonic::Response<super::ReadIndexResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::ReadIndexResponse>,
+            tonic::Status,
+        >;
         /// Reports to the leader that the caller is alive, and confirms that the leader has a quorum.
         async fn heartbeat(
             &self,
             request: tonic::Request<super::HeartbeatRequest>,
-        ) -> std::result::Result<tonic::Response<super::HeartbeatResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::HeartbeatResponse>,
+            tonic::Status,
+        >;
         /// Answered by any running process, regardless of the state of its disk and Raft. The response is delayed, so a follower
         /// that pings the leader in a loop always has a call open, and notices immediately when the connection breaks.
         async fn ping(
@@ -1212,7 +1400,10 @@ pub mod cluster_server {
         async fn suspects(
             &self,
             request: tonic::Request<super::SuspectsRequest>,
-        ) -> std::result::Result<tonic::Response<super::SuspectsResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::SuspectsResponse>,
+            tonic::Status,
+        >;
         /// Returns the receiver's own status.
         async fn status(
             &self,
@@ -1227,7 +1418,10 @@ pub mod cluster_server {
         async fn transfer(
             &self,
             request: tonic::Request<super::TransferRequest>,
-        ) -> std::result::Result<tonic::Response<super::TransferResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::TransferResponse>,
+            tonic::Status,
+        >;
         /// Asks the leader to remove a node from the cluster.
         async fn remove(
             &self,
@@ -1247,12 +1441,18 @@ pub mod cluster_server {
         async fn diagnostics(
             &self,
             request: tonic::Request<super::DiagnosticsRequest>,
-        ) -> std::result::Result<tonic::Response<super::DiagnosticsResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::DiagnosticsResponse>,
+            tonic::Status,
+        >;
         /// Returns records of a table, for a node whose own are damaged. Releases before format 4 do not implement this or the next two.
         async fn read_table(
             &self,
             request: tonic::Request<super::ReadTableRequest>,
-        ) -> std::result::Result<tonic::Response<super::ReadTableResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::ReadTableResponse>,
+            tonic::Status,
+        >;
         /// Removes deleted data from the receiver's disk.
         async fn compact(
             &self,
@@ -1262,7 +1462,10 @@ pub mod cluster_server {
         async fn check_rejoin(
             &self,
             request: tonic::Request<super::CheckRejoinRequest>,
-        ) -> std::result::Result<tonic::Response<super::CheckRejoinResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::CheckRejoinResponse>,
+            tonic::Status,
+        >;
         /// Verifies everything on the receiver's disk, and returns the progress. Releases before format 5 implement neither this nor the next.
         async fn scrub(
             &self,
@@ -1272,7 +1475,10 @@ pub mod cluster_server {
         async fn find_damage(
             &self,
             request: tonic::Request<super::FindDamageRequest>,
-        ) -> std::result::Result<tonic::Response<super::FindDamageResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::FindDamageResponse>,
+            tonic::Status,
+        >;
         /// Says why the caller's process exits. Releases before 0.7 do not implement it.
         async fn report_exit(
             &self,
@@ -1300,7 +1506,10 @@ pub mod cluster_server {
                 max_encoding_message_size: None,
             }
         }
-        pub fn with_interceptor<F>(inner: T, interceptor: F) -> InterceptedService<Self, F>
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
         where
             F: tonic::service::Interceptor,
         {
@@ -1355,15 +1564,21 @@ pub mod cluster_server {
                 "/hearth.cluster.v1.Cluster/Probe" => {
                     #[allow(non_camel_case_types)]
                     struct ProbeSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::ProbeRequest> for ProbeSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::ProbeRequest>
+                    for ProbeSvc<T> {
                         type Response = super::ProbeResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ProbeRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::probe(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::probe(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -1392,15 +1607,21 @@ pub mod cluster_server {
                 "/hearth.cluster.v1.Cluster/Join" => {
                     #[allow(non_camel_case_types)]
                     struct JoinSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::JoinRequest> for JoinSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::JoinRequest>
+                    for JoinSvc<T> {
                         type Response = super::JoinResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::JoinRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::join(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::join(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -1429,17 +1650,22 @@ pub mod cluster_server {
                 "/hearth.cluster.v1.Cluster/Propose" => {
                     #[allow(non_camel_case_types)]
                     struct ProposeSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::StreamingService<super::Proposals> for ProposeSvc<T> {
+                    impl<T: Cluster> tonic::server::StreamingService<super::Proposals>
+                    for ProposeSvc<T> {
                         type Response = super::Answers;
                         type ResponseStream = T::ProposeStream;
-                        type Future =
-                            BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<tonic::Streaming<super::Proposals>>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::propose(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::propose(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -1468,16 +1694,21 @@ pub mod cluster_server {
                 "/hearth.cluster.v1.Cluster/ReadIndex" => {
                     #[allow(non_camel_case_types)]
                     struct ReadIndexSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::ReadIndexRequest> for ReadIndexSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::ReadIndexRequest>
+                    for ReadIndexSvc<T> {
                         type Response = super::ReadIndexResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ReadIndexRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut =
-                                async move { <T as Cluster>::read_index(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::read_index(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -1506,16 +1737,21 @@ pub mod cluster_server {
                 "/hearth.cluster.v1.Cluster/Heartbeat" => {
                     #[allow(non_camel_case_types)]
                     struct HeartbeatSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::HeartbeatRequest> for HeartbeatSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::HeartbeatRequest>
+                    for HeartbeatSvc<T> {
                         type Response = super::HeartbeatResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::HeartbeatRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut =
-                                async move { <T as Cluster>::heartbeat(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::heartbeat(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -1544,15 +1780,21 @@ pub mod cluster_server {
                 "/hearth.cluster.v1.Cluster/Ping" => {
                     #[allow(non_camel_case_types)]
                     struct PingSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::PingRequest> for PingSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::PingRequest>
+                    for PingSvc<T> {
                         type Response = super::PingResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::PingRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::ping(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::ping(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -1581,16 +1823,21 @@ pub mod cluster_server {
                 "/hearth.cluster.v1.Cluster/Suspects" => {
                     #[allow(non_camel_case_types)]
                     struct SuspectsSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::SuspectsRequest> for SuspectsSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::SuspectsRequest>
+                    for SuspectsSvc<T> {
                         type Response = super::SuspectsResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::SuspectsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut =
-                                async move { <T as Cluster>::suspects(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::suspects(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -1619,15 +1866,21 @@ pub mod cluster_server {
                 "/hearth.cluster.v1.Cluster/Status" => {
                     #[allow(non_camel_case_types)]
                     struct StatusSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::StatusRequest> for StatusSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::StatusRequest>
+                    for StatusSvc<T> {
                         type Response = super::StatusResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::StatusRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::status(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::status(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -1656,15 +1909,21 @@ pub mod cluster_server {
                 "/hearth.cluster.v1.Cluster/Share" => {
                     #[allow(non_camel_case_types)]
                     struct ShareSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::ShareRequest> for ShareSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::ShareRequest>
+                    for ShareSvc<T> {
                         type Response = super::ShareResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ShareRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::share(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::share(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -1693,16 +1952,21 @@ pub mod cluster_server {
                 "/hearth.cluster.v1.Cluster/Transfer" => {
                     #[allow(non_camel_case_types)]
                     struct TransferSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::TransferRequest> for TransferSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::TransferRequest>
+                    for TransferSvc<T> {
                         type Response = super::TransferResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::TransferRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut =
-                                async move { <T as Cluster>::transfer(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::transfer(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -1731,15 +1995,21 @@ pub mod cluster_server {
                 "/hearth.cluster.v1.Cluster/Remove" => {
                     #[allow(non_camel_case_types)]
                     struct RemoveSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::RemoveRequest> for RemoveSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::RemoveRequest>
+                    for RemoveSvc<T> {
                         type Response = super::RemoveResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::RemoveRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::remove(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::remove(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -1768,15 +2038,21 @@ pub mod cluster_server {
                 "/hearth.cluster.v1.Cluster/Drain" => {
                     #[allow(non_camel_case_types)]
                     struct DrainSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::DrainRequest> for DrainSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::DrainRequest>
+                    for DrainSvc<T> {
                         type Response = super::DrainResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::DrainRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::drain(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::drain(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -1805,15 +2081,21 @@ pub mod cluster_server {
                 "/hearth.cluster.v1.Cluster/History" => {
                     #[allow(non_camel_case_types)]
                     struct HistorySvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::HistoryRequest> for HistorySvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::HistoryRequest>
+                    for HistorySvc<T> {
                         type Response = super::HistoryResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::HistoryRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::history(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::history(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -1842,16 +2124,23 @@ pub mod cluster_server {
                 "/hearth.cluster.v1.Cluster/Diagnostics" => {
                     #[allow(non_camel_case_types)]
                     struct DiagnosticsSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::DiagnosticsRequest> for DiagnosticsSvc<T> {
+                    impl<
+                        T: Cluster,
+                    > tonic::server::UnaryService<super::DiagnosticsRequest>
+                    for DiagnosticsSvc<T> {
                         type Response = super::DiagnosticsResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::DiagnosticsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut =
-                                async move { <T as Cluster>::diagnostics(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::diagnostics(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -1880,16 +2169,21 @@ pub mod cluster_server {
                 "/hearth.cluster.v1.Cluster/ReadTable" => {
                     #[allow(non_camel_case_types)]
                     struct ReadTableSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::ReadTableRequest> for ReadTableSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::ReadTableRequest>
+                    for ReadTableSvc<T> {
                         type Response = super::ReadTableResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ReadTableRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut =
-                                async move { <T as Cluster>::read_table(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::read_table(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -1918,15 +2212,21 @@ pub mod cluster_server {
                 "/hearth.cluster.v1.Cluster/Compact" => {
                     #[allow(non_camel_case_types)]
                     struct CompactSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::CompactRequest> for CompactSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::CompactRequest>
+                    for CompactSvc<T> {
                         type Response = super::CompactResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::CompactRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::compact(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::compact(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -1955,16 +2255,23 @@ pub mod cluster_server {
                 "/hearth.cluster.v1.Cluster/CheckRejoin" => {
                     #[allow(non_camel_case_types)]
                     struct CheckRejoinSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::CheckRejoinRequest> for CheckRejoinSvc<T> {
+                    impl<
+                        T: Cluster,
+                    > tonic::server::UnaryService<super::CheckRejoinRequest>
+                    for CheckRejoinSvc<T> {
                         type Response = super::CheckRejoinResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::CheckRejoinRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut =
-                                async move { <T as Cluster>::check_rejoin(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::check_rejoin(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -1993,15 +2300,21 @@ pub mod cluster_server {
                 "/hearth.cluster.v1.Cluster/Scrub" => {
                     #[allow(non_camel_case_types)]
                     struct ScrubSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::ScrubRequest> for ScrubSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::ScrubRequest>
+                    for ScrubSvc<T> {
                         type Response = super::ScrubResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ScrubRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::scrub(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::scrub(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -2030,16 +2343,23 @@ pub mod cluster_server {
                 "/hearth.cluster.v1.Cluster/FindDamage" => {
                     #[allow(non_camel_case_types)]
                     struct FindDamageSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::FindDamageRequest> for FindDamageSvc<T> {
+                    impl<
+                        T: Cluster,
+                    > tonic::server::UnaryService<super::FindDamageRequest>
+                    for FindDamageSvc<T> {
                         type Response = super::FindDamageResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::FindDamageRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut =
-                                async move { <T as Cluster>::find_damage(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::find_damage(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -2068,16 +2388,21 @@ pub mod cluster_server {
                 "/hearth.cluster.v1.Cluster/ReportExit" => {
                     #[allow(non_camel_case_types)]
                     struct ReportExitSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::ExitRequest> for ReportExitSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::ExitRequest>
+                    for ReportExitSvc<T> {
                         type Response = super::ExitResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ExitRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut =
-                                async move { <T as Cluster>::report_exit(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::report_exit(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -2103,19 +2428,25 @@ pub mod cluster_server {
                     };
                     Box::pin(fut)
                 }
-                _ => Box::pin(async move {
-                    let mut response = http::Response::new(tonic::body::Body::default());
-                    let headers = response.headers_mut();
-                    headers.insert(
-                        tonic::Status::GRPC_STATUS,
-                        (tonic::Code::Unimplemented as i32).into(),
-                    );
-                    headers.insert(
-                        http::header::CONTENT_TYPE,
-                        tonic::metadata::GRPC_CONTENT_TYPE,
-                    );
-                    Ok(response)
-                }),
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
             }
         }
     }

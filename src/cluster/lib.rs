@@ -4,6 +4,8 @@
 //! handle           `Cluster`, which starts, stops and exposes all of the following
 //! client           writes to the log, and linearizable reads, from any node
 //! read_index       confirms leadership for a follower's read with that follower's vote
+//! batcher          collects the proposals of all nodes at the leader, and appends them together
+//! early_commit     lets the follower that has forwarded a write commit it, one round trip sooner
 //! liveness         heartbeats, leader failover, a node's startup and shutdown
 //! lease            the majority lease, which stops a partitioned node from serving
 //! time             cluster time, which steps only with a majority of the clocks
@@ -35,10 +37,12 @@
 //! A standalone node is a Raft group with one voter, and runs the same code.
 
 mod archive_limits;
+mod batcher;
 mod calls;
 pub mod checksums;
 mod client;
 mod diagnostics;
+mod early_commit;
 mod files;
 mod gauges;
 mod handle;

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use hearth_base::system::uptime;
 use hearth_base::telemetry::trace::{self, Phase};
-use hearth_raft::{ElectionHints, MemberAddress, Node, NodeId, Payload, PeerAddresses};
+use hearth_raft::{ElectionHints, LogId, MemberAddress, Node, NodeId, Payload, PeerAddresses};
 use hearth_transport::cluster::{HeartbeatRequest, HeartbeatResponse, JoinRequest, JoinResponse};
 use hearth_transport::io_cause;
 use openraft::async_runtime::WatchReceiver;
@@ -16,10 +16,13 @@ use openraft::impls::BasicNode;
 use openraft::raft::TransferLeaderRequest;
 use openraft::{ChangeMembers, ReadPolicy};
 use tokio::runtime::Handle;
+use tokio::sync::watch;
 use tokio::time::timeout;
 use tonic::Code;
 use uuid::Uuid;
 
+use super::batcher::Batcher;
+use super::early_commit::{self, Announcements};
 use super::lease::MajorityLease;
 use super::raft_group::{
     GroupMember, HeartbeatError, MembershipChange, RaftCallError, RaftCandidate, RaftClient,
@@ -45,6 +48,8 @@ pub struct OpenraftGroup {
     runtime: Handle,
     peer_client: Option<PeerClient>,
     lease: MajorityLease,
+    batcher: Batcher,
+    announcements: Announcements,
     read_index_rounds: CoalescedQuery<Result<u64, RaftCallError>>,
     /// See [`Self::catch_up_to`].
     commit_requests: CoalescedQuery<Result<u64, RaftCallError>>,
@@ -62,11 +67,29 @@ impl OpenraftGroup {
 
     /// Creates the group for a standalone node.
     pub fn standalone(node: Node) -> Self {
+        Self::new(node, None, MajorityLease::unlimited())
+    }
+
+    /// Creates the group for a cluster member, which starts without a majority lease.
+    pub fn clustered(node: Node, peer_client: PeerClient) -> Self {
+        tokio::spawn(commit_announced(node.clone(), peer_client.announced()));
+        Self::new(
+            node,
+            Some(peer_client),
+            MajorityLease::awaiting_first_contact(),
+        )
+    }
+
+    fn new(node: Node, peer_client: Option<PeerClient>, lease: MajorityLease) -> Self {
+        let announcements = Announcements::default();
+
         Self {
+            batcher: Batcher::start(node.clone(), announcements.clone()),
+            announcements,
             node,
             runtime: Handle::current(),
-            peer_client: None,
-            lease: MajorityLease::unlimited(),
+            peer_client,
+            lease,
             commit_requests: CoalescedQuery::default(),
             read_index_rounds: CoalescedQuery::default(),
             hosts: Hosts::default(),
@@ -75,19 +98,8 @@ impl OpenraftGroup {
         }
     }
 
-    /// Creates the group for a cluster member, which starts without a majority lease.
-    pub fn clustered(node: Node, peer_client: PeerClient) -> Self {
-        Self {
-            node,
-            runtime: Handle::current(),
-            peer_client: Some(peer_client),
-            lease: MajorityLease::awaiting_first_contact(),
-            commit_requests: CoalescedQuery::default(),
-            read_index_rounds: CoalescedQuery::default(),
-            hosts: Hosts::default(),
-            contacts: Contacts::default(),
-            started_at: uptime(),
-        }
+    pub(crate) const fn batcher(&self) -> &Batcher {
+        &self.batcher
     }
 
     pub(crate) const fn hosts(&self) -> &Hosts {
@@ -147,11 +159,21 @@ impl OpenraftGroup {
         self.wait_applied(index).await;
     }
 
-    async fn confirm_leadership(self) -> Result<u64, RaftCallError> {
+    async fn heartbeat_round(self) -> Result<u64, RaftCallError> {
         let raft = self.node.raft();
         match raft.get_read_linearizer(ReadPolicy::ReadIndex).await {
             Ok(read) => Ok(read.read_log_id().index()),
             Err(error) => Err(call_error(error)),
+        }
+    }
+}
+
+/// Commits what the leader announces as durable, until the RPC client is dropped.
+async fn commit_announced(node: Node, mut announced: watch::Receiver<Option<LogId>>) {
+    while announced.changed().await.is_ok() {
+        let entry = *announced.borrow_and_update();
+        if let Some(entry) = entry {
+            early_commit::commit(node.raft(), entry).await;
         }
     }
 }
@@ -187,13 +209,9 @@ impl RaftClient for OpenraftGroup {
 
     async fn write(&self, payload: Bytes) -> Result<u64, RaftCallError> {
         let commit = trace::phase(Phase::Commit);
-        match self.node.raft().client_write(Payload(payload)).await {
-            Ok(response) => {
-                commit.applied_at(response.log_id.index);
-                Ok(response.log_id.index)
-            }
-            Err(error) => Err(call_error(error)),
-        }
+        let index = self.batcher.write(Payload(payload)).await?;
+        commit.applied_at(index);
+        Ok(index)
     }
 
     async fn write_at(&self, leader: NodeId, payload: Bytes) -> Result<u64, RaftCallError> {
@@ -206,12 +224,16 @@ impl RaftClient for OpenraftGroup {
 
     /// Concurrent callers share one ReadIndex round. A single voter skips the round, because it has
     /// applied everything that is committed.
-    async fn read_index(&self) -> Result<u64, RaftCallError> {
+    async fn confirm_leadership(&self) -> Result<u64, RaftCallError> {
         if self.node.is_only_voter() {
             return Ok(self.applied());
         }
-        let round = self.read_index_rounds.join(self, Self::confirm_leadership);
+        let round = self.read_index_rounds.join(self, Self::heartbeat_round);
         round.await.unwrap_or(Err(RaftCallError::Retry))
+    }
+
+    async fn cover_announced(&self, index: u64) -> Result<u64, RaftCallError> {
+        self.announcements.cover(self.node.raft(), index).await
     }
 
     async fn read_index_at(&self, leader: NodeId) -> Result<u64, RaftCallError> {

@@ -126,9 +126,19 @@ pub trait RaftClient: Scheduler {
         }
     }
 
-    /// The index that a linearizable read must include, once a quorum has confirmed this node's
-    /// leadership.
-    fn read_index(&self) -> impl Future<Output = Result<u64, RaftCallError>> + Send;
+    /// This node's commit index, once a quorum has confirmed its leadership. A read needs [`Self::read_index`].
+    fn confirm_leadership(&self) -> impl Future<Output = Result<u64, RaftCallError>> + Send;
+
+    /// Raises a confirmed commit index to the entries that a follower may have committed by itself.
+    fn cover_announced(
+        &self,
+        index: u64,
+    ) -> impl Future<Output = Result<u64, RaftCallError>> + Send;
+
+    /// The index that a linearizable read must include, if this node is the leader.
+    fn read_index(&self) -> impl Future<Output = Result<u64, RaftCallError>> + Send {
+        async move { self.cover_announced(self.confirm_leadership().await?).await }
+    }
 
     /// Like `read_index`, but queries a remote leader.
     fn read_index_at(
@@ -272,12 +282,12 @@ pub(crate) trait RaftCandidate: RaftMember {
     fn campaign(&self) -> impl Future<Output = ()> + Send;
 }
 
-/// The read index, if this node is the leader and a quorum confirms it.
-pub(crate) async fn confirmed_read_index(group: &impl RaftClient) -> Option<u64> {
+/// The commit index, if this node is the leader and a quorum confirms it.
+pub(crate) async fn confirmed_commit_index(group: &impl RaftClient) -> Option<u64> {
     if group.leader() != Some(group.me()) {
         return None;
     }
-    group.read_index().await.ok()
+    group.confirm_leadership().await.ok()
 }
 
 /// Asks the leader for a read index, if that is another node.

@@ -7,12 +7,12 @@
 use std::collections::BTreeSet;
 
 use hearth_raft::NodeId;
-use openraft::impls::BasicNode;
 use openraft::storage::RaftStateMachine;
 use openraft::vote::{RaftLeaderId, RaftVote};
-use openraft::{LinearizerOption, Membership, Raft, RaftState, RaftTypeConfig};
+use openraft::{LinearizerOption, Raft, RaftState, RaftTypeConfig};
 
-use crate::raft_group::{RaftClient, confirmed_read_index};
+use crate::early_commit::Types;
+use crate::raft_group::{RaftClient, confirmed_commit_index};
 
 /// The term in which this node follows `leader`, unless it has voted for another node since.
 ///
@@ -28,16 +28,12 @@ where
 
 /// The read index for `follower`, whose [`followed_term`] was `term` after the read began. `None` if
 /// this node cannot confirm that it is the leader.
-pub(crate) async fn index_for_follower<C, S>(
+pub(crate) async fn index_for_follower<C: Types, S: RaftStateMachine<C>>(
     group: &impl RaftClient,
     raft: &Raft<C, S>,
     follower: NodeId,
     term: Option<u64>,
-) -> Option<u64>
-where
-    C: RaftTypeConfig<NodeId = NodeId, Term = u64, Membership = Membership<NodeId, BasicNode>>,
-    S: RaftStateMachine<C>,
-{
+) -> Option<u64> {
     let me = group.me();
     let is_confirmed = raft.with_raft_state(move |state| {
         let membership = state.membership_state.effective().membership();
@@ -47,13 +43,16 @@ where
             && term_of(state, me) == term
             && configs.all(|voters| is_majority(voters, [me, follower]))
     });
-    if !is_confirmed.await.ok()? {
-        return confirmed_read_index(group).await;
-    }
 
-    // Leadership is confirmed, so openraft may skip its heartbeats if it has recent acknowledgements.
-    let read = raft.get_read_linearizer(LinearizerOption::new(None, true));
-    Some(read.await.ok()?.read_log_id().index())
+    let committed = match is_confirmed.await.ok()? {
+        // openraft may then skip its heartbeats if it has recent acknowledgements.
+        true => {
+            let read = raft.get_read_linearizer(LinearizerOption::new(None, true));
+            read.await.ok()?.read_log_id().index()
+        }
+        false => confirmed_commit_index(group).await?,
+    };
+    group.cover_announced(committed).await.ok()
 }
 
 fn term_of<C>(state: &RaftState<C>, leader: NodeId) -> Option<u64>
@@ -65,7 +64,7 @@ where
     (vote.is_committed() && *chosen.node_id() == leader).then(|| chosen.term())
 }
 
-fn is_majority(voters: &BTreeSet<NodeId>, nodes: [NodeId; 2]) -> bool {
+pub(crate) fn is_majority(voters: &BTreeSet<NodeId>, nodes: [NodeId; 2]) -> bool {
     let present = voters.iter().filter(|voter| nodes.contains(voter));
     present.count() * 2 > voters.len()
 }

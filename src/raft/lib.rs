@@ -89,7 +89,7 @@ pub use set_aside::{check_room_to_rejoin, set_aside};
 pub use snapshot::table_space;
 pub use snapshot::{FetchFailure, NeededSnapshot};
 pub use start::{BOOTSTRAP_NODE_ID, StartMode, open};
-pub use types::{LogId, NodeId, Payload};
+pub use types::{LeaderId, LogId, NodeId, Payload, Vote};
 pub use {peer_addresses::member_addresses, progress::ApplyProgress, start::raft_config};
 
 /// The Raft node with the real state machine.

@@ -32,10 +32,10 @@ openraft::declare_raft_types!(
 pub type NodeId = u64;
 
 pub type LogId = openraft::alias::LogIdOf<TypeConfig>;
-pub(crate) type Vote = openraft::alias::VoteOf<TypeConfig>;
+pub type Vote = openraft::alias::VoteOf<TypeConfig>;
 pub(crate) type Entry = openraft::alias::EntryOf<TypeConfig>;
 /// A term and its leader.
-pub(crate) type LeaderId = openraft::alias::LeaderIdOf<TypeConfig>;
+pub type LeaderId = openraft::alias::LeaderIdOf<TypeConfig>;
 pub(crate) type Membership = openraft::Membership<NodeId, openraft::impls::BasicNode>;
 pub(crate) type StoredMembership = openraft::alias::StoredMembershipOf<TypeConfig>;
 pub(crate) type SnapshotMeta = openraft::alias::SnapshotMetaOf<TypeConfig>;

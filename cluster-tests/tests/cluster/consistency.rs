@@ -1,7 +1,11 @@
 //! Any node serves requests, and a write that one acknowledges is immediately visible at all
 //! others.
 
+use std::time::Duration;
+
+use cluster_tests::proxy::LinkState;
 use cluster_tests::rest::retry_while_unavailable;
+use cluster_tests::wait::wait_for;
 use cluster_tests::{Client, Cluster, SeededRng};
 
 use crate::{CONFIG, assert_property, put};
@@ -56,6 +60,24 @@ fn a_write_at_one_node_is_immediately_visible_at_every_other() {
                 "round {round}, node {node}"
             )
         });
+    }
+}
+
+#[test]
+fn a_write_that_a_follower_has_committed_first_is_visible_at_the_leader() {
+    let cluster = Cluster::start(3, CONFIG, SeededRng::new("early commit"));
+
+    for round in 0..6 {
+        let leader = wait_for("a leader", Duration::from_secs(30), || {
+            cluster.leader(&[0, 1, 2])
+        });
+        let late = LinkState::Slow(Duration::from_millis(40));
+        cluster.network.set_inbound(leader, late);
+
+        let follower = (leader + 1 + round % 2) % 3;
+        put(&cluster, follower, "early", &round.to_string());
+        assert_property(&cluster, leader, "early", &round.to_string());
+        cluster.network.heal();
     }
 }
 

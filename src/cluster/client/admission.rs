@@ -12,7 +12,7 @@ use hearth_state::{Authority, Command, Proposal, messages, quotas};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// A proposal that replicates and stores up to this much needs no share of the memory budget.
-const UNCOUNTED_BYTES: usize = 64 << 10;
+pub(super) const UNCOUNTED_BYTES: usize = 64 << 10;
 /// What the unfinished proposals of one party at one node may replicate and store. A larger one goes alone.
 const WINDOW_BYTES: u32 = 1 << 20;
 /// What the smallest proposal counts as.

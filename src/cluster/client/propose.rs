@@ -9,9 +9,10 @@ use hearth_actors::Views;
 use hearth_base::telemetry::trace::{self, Phase};
 use hearth_state::budget::{Budget, Cost};
 use hearth_state::encoding::DecodeError;
-use hearth_state::{LogEntry, Outcome, Proposal, Reply};
+use hearth_state::requests::Fingerprint;
+use hearth_state::{LogEntry, Outcome, Proposal, Reply, RequestId};
 
-use super::admission::{Admission, Party};
+use super::admission::{Admission, Party, UNCOUNTED_BYTES};
 use crate::raft_group::{RaftCallError, RaftMember};
 use crate::{OpenraftGroup, Unavailable};
 
@@ -79,7 +80,13 @@ impl<G: RaftMember> Proposer<G> {
                 None => None,
             };
             let started = self.group.now();
-            self.write_and_await_apply(payload).await?;
+
+            // A large proposal waits for the leader too, or its caller could outrun the leader's state machine.
+            tokio::select! {
+                biased;
+                () = self.applied_early(id, fingerprint), if bytes <= UNCOUNTED_BYTES => {}
+                written = self.write_and_await_apply(payload) => written?,
+            }
             Ok::<_, Unavailable>((admitted, started))
         };
         let (mut admitted, started) = tokio::select! {
@@ -121,6 +128,31 @@ impl<G: RaftMember> Proposer<G> {
             error => Unavailable::Stopped(error.to_string()),
         })?;
         Ok(payload.into())
+    }
+
+    /// Waits until this node has applied a new proposal. A follower that [commits by itself](crate::early_commit) gets there
+    /// before the leader answers.
+    async fn applied_early(&self, id: Option<RequestId>, fingerprint: Fingerprint) {
+        let applied_at = |id| {
+            let state = self.views.load();
+            state.requests.recall(id, fingerprint).map(|_| state.index)
+        };
+
+        // The retry of a known request goes through the log, like the original.
+        let is_follower = self.group.leader() != Some(self.group.me());
+        let mut applied = self.group.applied();
+        let Some(id) = id.filter(|id| is_follower && applied_at(*id).is_none()) else {
+            return std::future::pending().await;
+        };
+
+        loop {
+            self.group.wait_applied(applied + 1).await;
+            applied = self.group.applied();
+
+            if let Some(index) = applied_at(id) {
+                return self.group.wait_applied(index).await;
+            }
+        }
     }
 
     /// Retries until the proposal is in the log and applied here. The state remembers its id, so a

@@ -87,7 +87,7 @@ impl<G: RaftMember> HeartbeatSender<G> {
             match self.group.leader() {
                 None => Err(temporary("no leader is known")),
                 Some(leader) if leader == self.group.me() => {
-                    let confirmed = self.group.read_index().await;
+                    let confirmed = self.group.confirm_leadership().await;
                     confirmed.map_err(|error| temporary(&format!("{error:?}")))?;
                     self.decide_time(undecided)
                 }

@@ -13,7 +13,7 @@ use hearth_transport::cluster::{HeartbeatRequest, HeartbeatResponse};
 use uuid::Uuid;
 
 use super::duplicates::{DuplicateNodeDetector, ProcessVerdict};
-use crate::raft_group::{HeartbeatError, RaftMember, confirmed_read_index};
+use crate::raft_group::{HeartbeatError, RaftMember, confirmed_commit_index};
 use crate::time::{self, ClockReadings, Deadline};
 
 /// The content of a heartbeat.
@@ -179,7 +179,7 @@ pub(crate) async fn receive_heartbeat(
     }
 
     // The sender stops when it is told of its removal, so only a confirmed leader may say so.
-    let Some(index) = confirmed_read_index(group).await else {
+    let Some(index) = confirmed_commit_index(group).await else {
         return Ok(None);
     };
     if !is_member {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hearth_base::sync::Mutex;
-use hearth_raft::{MemberAddress, NodeId};
+use hearth_raft::{LogId, MemberAddress, NodeId};
 use hearth_transport::cluster::cluster_client::ClusterClient;
 use hearth_transport::cluster::{
     CompactRequest, CompactResponse, DrainRequest, DrainResponse, FindDamageRequest,
@@ -18,12 +18,13 @@ use hearth_transport::cluster::{
 };
 use hearth_transport::{Dialer, NodeName, PeerName};
 use tokio::runtime::Handle;
+use tokio::sync::watch;
 use tokio::time::timeout;
 use tonic::transport::Channel;
 use tonic::{Response, Status};
 use uuid::Uuid;
 
-use super::proposals::ProposalStream;
+use super::proposals::{Announced, ProposalStream};
 use crate::raft_group::RaftCallError;
 
 /// The maximum message size in bytes; see [`hearth_state::budget::Budget::ADMINISTRATIVE`].
@@ -48,6 +49,7 @@ struct Inner {
     cluster: Uuid,
     /// The connections to each peer, with the address that they were opened to.
     connections: Mutex<HashMap<NodeId, Arc<PeerConnection>>>,
+    announced: Announced,
 }
 
 struct PeerConnection {
@@ -67,6 +69,7 @@ impl PeerClient {
                 dialer,
                 cluster,
                 connections: Mutex::default(),
+                announced: Announced::default(),
             }),
         }
     }
@@ -74,6 +77,11 @@ impl PeerClient {
     /// The runtime of the connections.
     pub fn runtime(&self) -> &Handle {
         &self.inner.runtime
+    }
+
+    /// The newest entry that a leader has announced as durable, in answer to this node's proposals.
+    pub(crate) fn announced(&self) -> watch::Receiver<Option<LogId>> {
+        self.inner.announced.subscribe()
     }
 
     /// The name in the certificate of a member.
@@ -100,7 +108,11 @@ impl PeerClient {
         let connection = Arc::new(PeerConnection {
             at: address.host_port.clone(),
             pings: ClusterClient::new(self.channel(node, address)),
-            proposals: ProposalStream::new(self.inner.runtime.clone(), client.clone()),
+            proposals: ProposalStream::new(
+                self.inner.runtime.clone(),
+                client.clone(),
+                self.inner.announced.clone(),
+            ),
             client,
         });
 

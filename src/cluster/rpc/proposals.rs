@@ -1,28 +1,23 @@
-//! Forwards proposals to the leader in batches over one gRPC stream.
-//!
-//! A batch costs a sync and several messages on every node, whatever its size. Under load, new
-//! proposals therefore wait briefly for the previous batch, as in Nagle's algorithm.
+//! Forwards proposals to the leader over one gRPC stream. The leader's [`Batcher`](crate::batcher::Batcher) groups them.
 
 use std::collections::HashMap;
 use std::pin::pin;
-use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::{FutureExt, Stream, TryStreamExt};
+use futures_util::{Stream, TryStreamExt};
 use hearth_base::sync::Mutex;
 use hearth_base::telemetry::trace::{self, Phase, Propagated};
+use hearth_raft::{LeaderId, LogId};
 use hearth_transport::cluster::cluster_client::ClusterClient;
-use hearth_transport::cluster::{Answer, Answers, Proposal, Proposals};
+use hearth_transport::cluster::{Answer, Answers, Durable, Proposal, Proposals};
 use hearth_transport::progress;
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot, watch};
-use tokio::time::timeout;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 use tonic::transport::Channel;
 
 use crate::raft_group::RaftCallError;
-use crate::scheduling::{MIN_BATCH_SIZE, Scheduler};
 
 /// The maximum number of proposals queued for sending.
 const MAX_QUEUED_PROPOSALS: usize = 1024;
@@ -30,13 +25,11 @@ const MAX_QUEUED_PROPOSALS: usize = 1024;
 const MAX_BATCH_BYTES: usize = 1024 * 1024;
 /// The maximum number of messages queued for sending.
 const MAX_QUEUED_MESSAGES: usize = 4;
-/// How long a batch may wait for each proposal that is still in flight.
-const DELAY_PER_PROPOSAL: Duration = Duration::from_micros(750);
-/// Bounds the latency that batching adds when the leader is distant or slow.
-const MAX_DELAY: Duration = Duration::from_millis(25);
 
+/// The newest entry that a leader has announced as durable.
+pub(crate) type Announced = watch::Sender<Option<LogId>>;
 /// The proposals that the leader has not answered yet, by ticket.
-type InFlight = watch::Sender<HashMap<u64, Waiter>>;
+type InFlight = Mutex<HashMap<u64, Waiter>>;
 /// Gets the log index at which the leader has applied the proposal, or `None` if it must be retried.
 type Waiter = oneshot::Sender<Option<u64>>;
 
@@ -52,14 +45,20 @@ pub(crate) struct ProposalStream {
     /// earlier.
     runtime: Handle,
     client: ClusterClient<Channel>,
+    announced: Announced,
     queue: Mutex<Option<mpsc::Sender<PendingProposal>>>,
 }
 
 impl ProposalStream {
-    pub(crate) fn new(runtime: Handle, client: ClusterClient<Channel>) -> Self {
+    pub(crate) fn new(
+        runtime: Handle,
+        client: ClusterClient<Channel>,
+        announced: Announced,
+    ) -> Self {
         Self {
             runtime,
             client,
+            announced,
             queue: Mutex::default(),
         }
     }
@@ -89,20 +88,25 @@ impl ProposalStream {
             return open.clone();
         }
         let (open, waiting) = mpsc::channel(MAX_QUEUED_PROPOSALS);
-        self.runtime.spawn(run(self.client.clone(), waiting));
+        self.runtime
+            .spawn(run(self.client.clone(), waiting, self.announced.clone()));
         *queue = Some(open.clone());
         open
     }
 }
 
 /// Runs until the stream fails. Callers that are still waiting then get a retryable error.
-async fn run(mut client: ClusterClient<Channel>, mut queue: mpsc::Receiver<PendingProposal>) {
+async fn run(
+    mut client: ClusterClient<Channel>,
+    mut queue: mpsc::Receiver<PendingProposal>,
+    announced: Announced,
+) {
     let (out, outgoing) = mpsc::channel(MAX_QUEUED_MESSAGES);
     let responses = match client.propose(ReceiverStream::new(outgoing)).await {
         Ok(responses) => responses.into_inner(),
         Err(status) => return tracing::debug!(?status, "cannot send proposals"),
     };
-    if let Err(status) = exchange(&mut queue, &out, responses).await {
+    if let Err(status) = exchange(&mut queue, &out, responses, &announced).await {
         tracing::debug!(%status, "the proposal stream failed");
     }
 }
@@ -111,17 +115,18 @@ async fn exchange(
     queue: &mut mpsc::Receiver<PendingProposal>,
     out: &mpsc::Sender<Proposals>,
     responses: impl Stream<Item = Result<Answers, Status>> + Unpin,
+    announced: &Announced,
 ) -> Result<(), Status> {
     let in_flight = InFlight::default();
 
     // The leader answers in any order, so each wait allows for the largest proposal.
     let longest = progress::response_deadline(super::client::MAX_MESSAGE_BYTES as u64);
-    let deadline = || (!in_flight.borrow().is_empty()).then_some(longest);
+    let deadline = || (!in_flight.lock().is_empty()).then_some(longest);
     let responses = pin!(progress::expect_responses(responses, deadline));
 
     tokio::select! {
         sent = send_batches(queue, out, &in_flight) => sent,
-        received = receive_answers(responses, &in_flight) => received,
+        received = receive_answers(responses, &in_flight, announced) => received,
     }
 }
 
@@ -132,23 +137,12 @@ async fn send_batches(
     in_flight: &InFlight,
 ) -> Result<(), Status> {
     let mut last_ticket = 0;
-    let mut was_last_batch_large = false;
 
     while let Some(first) = queue.recv().await {
-        // Let the batch grow, unless the queue is filling up.
-        if queue.len() < MAX_QUEUED_PROPOSALS / 2 {
-            wait_for_answers(in_flight).await;
-            if was_last_batch_large {
-                Handle::current().yield_while_busy().await;
-            }
-        }
-
         let mut batch = vec![first];
         batch.extend((0..queue.len()).map_while(|_| queue.try_recv().ok()));
-        was_last_batch_large = batch.len() >= MIN_BATCH_SIZE;
 
-        let mut packed = Vec::new();
-        in_flight.send_modify(|waiting| packed = pack_messages(batch, &mut last_ticket, waiting));
+        let packed = pack_messages(batch, &mut last_ticket, &mut in_flight.lock());
         for message in packed {
             let closed = |_| Status::unavailable("the proposal stream is closed");
             out.send(message).await.map_err(closed)?;
@@ -157,36 +151,39 @@ async fn send_batches(
     Ok(())
 }
 
-/// Waits until no proposal is in flight, but at most for [`max_delay`].
-async fn wait_for_answers(in_flight: &InFlight) {
-    let delay = max_delay(in_flight.borrow().len());
-    if !delay.is_zero() {
-        let mut changes = in_flight.subscribe();
-        let _ = timeout(delay, changes.wait_for(HashMap::is_empty).map(drop)).await;
-    }
-}
-
-fn max_delay(in_flight: usize) -> Duration {
-    if in_flight < MIN_BATCH_SIZE {
-        return Duration::ZERO;
-    }
-    let count = u32::try_from(in_flight).unwrap_or(u32::MAX);
-    DELAY_PER_PROPOSAL.saturating_mul(count).min(MAX_DELAY)
-}
-
 async fn receive_answers(
     mut responses: impl Stream<Item = Result<Answers, Status>> + Unpin,
     in_flight: &InFlight,
+    announced: &Announced,
 ) -> Result<(), Status> {
     while let Some(received) = responses.try_next().await? {
-        in_flight.send_modify(|waiting| {
-            for Answer { ticket, index } in received.answers {
-                let waiter = waiting.remove(&ticket);
-                let _ = waiter.map(|waiter| waiter.send(index)); // the caller may have given up
-            }
-        });
+        if let Some(entry) = received.durable.map(decode_durable) {
+            announced.send_modify(|newest| *newest = (*newest).max(Some(entry)));
+        }
+
+        let mut waiting = in_flight.lock();
+        for Answer { ticket, index } in received.answers {
+            let waiter = waiting.remove(&ticket);
+            let _ = waiter.map(|waiter| waiter.send(index)); // the caller may have its outcome already
+        }
     }
     Err(Status::unavailable("the leader closed the proposal stream"))
+}
+
+pub(crate) fn encode_durable(entry: LogId) -> Durable {
+    Durable {
+        term: entry.leader_id.term,
+        leader: entry.leader_id.node_id,
+        index: entry.index,
+    }
+}
+
+fn decode_durable(durable: Durable) -> LogId {
+    let leader = LeaderId {
+        term: durable.term,
+        node_id: durable.leader,
+    };
+    LogId::new(leader, durable.index)
 }
 
 /// Gives each proposal a ticket, and packs them into as few messages as possible.
@@ -195,7 +192,11 @@ fn pack_messages(
     last_ticket: &mut u64,
     waiting: &mut HashMap<u64, Waiter>,
 ) -> Vec<Proposals> {
-    let mut messages = vec![Proposals::default()];
+    let empty = || Proposals {
+        proposals: Vec::new(),
+        wants_durable: true,
+    };
+    let mut messages = vec![empty()];
     let mut size = 0;
 
     for PendingProposal {
@@ -208,7 +209,7 @@ fn pack_messages(
         waiting.insert(*last_ticket, waiter);
 
         if size > 0 && size + payload.len() > MAX_BATCH_BYTES {
-            messages.push(Proposals::default());
+            messages.push(empty());
             size = 0;
         }
 
@@ -228,8 +229,6 @@ fn pack_messages(
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
-    use std::pin::pin;
-
     use super::*;
 
     fn propose(queue: &mpsc::Sender<PendingProposal>) -> oneshot::Receiver<Option<u64>> {
@@ -243,49 +242,36 @@ mod tests {
         result
     }
 
-    #[test]
-    fn the_delay_is_zero_under_light_load_and_always_bounded() {
-        assert_eq!(max_delay(MIN_BATCH_SIZE - 1), Duration::ZERO);
-        assert_eq!(max_delay(8), Duration::from_millis(6));
-        assert_eq!(max_delay(usize::MAX), MAX_DELAY);
-    }
-
-    #[tokio::test]
-    async fn proposals_are_merged_while_a_batch_is_in_flight() {
-        let (proposals, mut queue) = mpsc::channel(MAX_QUEUED_PROPOSALS);
-        let (out, mut sent) = mpsc::channel(MAX_QUEUED_MESSAGES);
-        let unanswered = (1000..1100).map(|ticket| (ticket, oneshot::channel().0));
-        let in_flight = InFlight::new(unanswered.collect());
-        let mut sending = pin!(send_batches(&mut queue, &out, &in_flight));
-        // The runtime does not run in between, so the delay cannot expire.
-        for _ in 0..3 {
-            drop(propose(&proposals));
-            assert!(sending.as_mut().now_or_never().is_none());
-            assert!(sent.try_recv().is_err());
-        }
-        in_flight.send_modify(HashMap::clear);
-        assert!(sending.now_or_never().is_none());
-        assert_eq!(sent.try_recv().unwrap().proposals.len(), 3);
-    }
-
     #[tokio::test]
     async fn an_unanswered_batch_does_not_hold_back_the_next() {
         let (proposals, mut queue) = mpsc::channel(MAX_QUEUED_PROPOSALS);
         let (out, mut sent) = mpsc::channel(MAX_QUEUED_MESSAGES);
         let (answers, responses) = mpsc::channel(1);
         let responses = ReceiverStream::new(responses);
-        let stream = tokio::spawn(async move { exchange(&mut queue, &out, responses).await });
+        let announced = Announced::default();
+        let notices = announced.subscribe();
+        let stream =
+            tokio::spawn(async move { exchange(&mut queue, &out, responses, &announced).await });
 
         let unanswered: Vec<_> = (0..8).map(|_| propose(&proposals)).collect();
         assert_eq!(sent.recv().await.unwrap().proposals.len(), 8);
         let late = propose(&proposals);
         let ticket = sent.recv().await.unwrap().proposals[0].ticket;
         let index = Some(42);
+        let entry = LogId::new(
+            LeaderId {
+                term: 3,
+                node_id: 7,
+            },
+            42,
+        );
         let answer = Answers {
             answers: vec![Answer { ticket, index }],
+            durable: Some(encode_durable(entry)),
         };
         answers.send(Ok(answer)).await.unwrap();
         assert_eq!(late.await, Ok(index));
+        assert_eq!(*notices.borrow(), Some(entry));
 
         drop(answers);
         assert!(stream.await.unwrap().is_err());

@@ -11,7 +11,7 @@ pub use files::FileService;
 use futures_util::{Stream, StreamExt};
 use hearth_base::ids::process;
 use hearth_base::telemetry::recent;
-use hearth_raft::{Damage, Identity, NodeId, Payload, table_space};
+use hearth_raft::{Damage, Identity, NodeId, table_space};
 use hearth_store::checked::OnGap;
 use hearth_transport::cluster::cluster_server::{Cluster as Calls, ClusterServer};
 use hearth_transport::cluster::{
@@ -27,13 +27,13 @@ use hearth_transport::cluster::{
     ReadTableRequest, ReadTableResponse, ScrubRequest, ScrubResponse, TableRecord,
 };
 use hearth_transport::{NodeName, Peer};
-use openraft::raft::WriteOption;
 pub use relay::RelayService;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 use uuid::Uuid;
 
+use super::batcher::Forwarded;
 use super::liveness::failover::{handle_ping, handle_suspects};
 use super::membership::admin::AdminError;
 use super::membership::heartbeats::{DUPLICATE_PROCESS, receive_heartbeat};
@@ -45,9 +45,8 @@ use super::rpc::traced::{RpcSpan, Ticket};
 use super::status::absence::NOT_JOINED;
 use super::{Cluster, OpenraftGroup, StartupWait};
 
-/// How many batches of proposal responses may be queued for sending.
-const RESPONSE_QUEUE_CAPACITY: usize = 64;
-const MAX_BATCH_SIZE: usize = 256;
+/// How many messages with a follower's proposals may await their answers.
+const RESPONSE_QUEUE_CAPACITY: usize = 1024;
 /// How long this node may take to reach the index of a checksum.
 const CHECKSUM_INDEX_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -489,8 +488,7 @@ async fn is_duplicate_process(group: &OpenraftGroup, request: &JoinRequest) -> b
         })
 }
 
-/// Appends proposals to the log in order, and responds as they are applied. Several batches may be
-/// in flight.
+/// Passes a follower's proposals to the batcher, in order.
 async fn serve_proposals(
     group: OpenraftGroup,
     from: NodeId,
@@ -498,45 +496,26 @@ async fn serve_proposals(
     responses: mpsc::Sender<Answers>,
 ) {
     while let Ok(Some(message)) = incoming.message().await {
-        // The follower responds to its callers only once it has applied their entries.
-        let demand = group.node().commit_demand().clone();
-        demand.record(from);
+        // With this room, a follower that does not read its answers holds up no other.
+        let Ok(response) = responses.clone().reserve_owned().await else {
+            return;
+        };
 
         let received = hearth_base::telemetry::trace::now();
-        let (tickets, payloads): (Vec<Ticket>, Vec<Payload>) = message
+        let (tickets, payloads) = message
             .proposals
             .into_iter()
             .map(|proposal| Ticket::split(proposal, received))
             .unzip();
-        let Ok(written) = group
-            .node()
-            .raft()
-            .client_write_many(payloads, WriteOption::default())
-            .await
-        else {
-            return;
+        let forwarded = Forwarded {
+            follower: from,
+            tickets,
+            notices: message.wants_durable.then(|| responses.clone()),
+            response,
         };
 
-        let answers = futures_util::stream::iter(tickets)
-            .zip(written)
-            .map(|(ticket, written)| {
-                let index = written
-                    .ok()
-                    .and_then(Result::ok)
-                    .map(|written| written.log_id.index);
-                ticket.answer(index)
-            });
-
-        // Another task awaits the answers, so that the next batch can be appended meanwhile.
-        let responses = responses.clone();
-        tokio::spawn(async move {
-            let mut batches = answers.ready_chunks(MAX_BATCH_SIZE);
-            while let Some(batch) = batches.next().await {
-                demand.record(from); // a slow write outlasts the first demand
-                if responses.send(Answers { answers: batch }).await.is_err() {
-                    return;
-                }
-            }
-        });
+        if group.batcher().forward(payloads, forwarded).await.is_err() {
+            return;
+        }
     }
 }

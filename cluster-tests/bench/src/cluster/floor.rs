@@ -34,7 +34,7 @@ impl Floor {
         Ok(Self::calling(to_server))
     }
 
-    /// Six hops and one sync in sequence. All three nodes sync at the same time.
+    /// Four hops and one sync in sequence. All three nodes sync at the same time.
     pub(super) fn replicated_write(dir: &Path) -> io::Result<Self> {
         let (caller_to_entry, entry_to_caller) = connection()?;
         let (entry_to_leader, leader_to_entry) = connection()?;
@@ -55,9 +55,9 @@ impl Floor {
             send(&leader_to_entry)?;
             send(&leader_to_other)?;
             persist(&log)?;
-            // The first acknowledgement completes the quorum.
-            receive(&leader_to_entry)?;
+            // With this notice the entry node commits, so nobody waits for the acknowledgements.
             send(&leader_to_entry)?;
+            receive(&leader_to_entry)?;
             receive(&leader_to_other)
         });
         Ok(Self::calling(caller_to_entry))

@@ -21,6 +21,8 @@ enum Fault {
     CutPair(LinkState),
     OneWay,
     Slow,
+    /// All answers to the victim are late, so that as the leader it learns of commits after its followers.
+    SlowAcknowledgements,
     Lossy,
 }
 
@@ -37,6 +39,8 @@ const FAULTS: &[Fault] = &[
     Fault::OneWay,
     Fault::OneWay,
     Fault::Slow,
+    Fault::SlowAcknowledgements,
+    Fault::SlowAcknowledgements,
     Fault::Lossy,
 ];
 
@@ -92,6 +96,10 @@ fn inject(
             victim,
             LinkState::Slow(Duration::from_millis(10 + rng.below(190))),
         ),
+        Fault::SlowAcknowledgements => {
+            let delay = Duration::from_millis(10 + rng.below(40));
+            cluster.network.set_inbound(victim, LinkState::Slow(delay));
+        }
         Fault::Lossy => cluster.network.isolate(victim, LinkState::Lossy),
     }
     if !matches!(fault, Fault::Kill | Fault::KillTwo | Fault::Pause) {

@@ -25,7 +25,7 @@ use crate::local_node;
 use crate::openraft_group::OpenraftGroup;
 use crate::quorum::{Voter, Voters};
 use crate::raft_group::GroupMember;
-use crate::raft_group::{MembershipChange, RaftMember, confirmed_read_index};
+use crate::raft_group::{MembershipChange, RaftMember, confirmed_commit_index};
 
 /// The timeout for operations that need a quorum.
 const QUORUM_TIMEOUT: Duration = Duration::from_secs(10);
@@ -162,7 +162,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
     async fn check_settled(&self) -> Result<(), AdminError> {
         let confirmed = self
             .group
-            .within(QUORUM_TIMEOUT, confirmed_read_index(&self.group))
+            .within(QUORUM_TIMEOUT, confirmed_commit_index(&self.group))
             .await
             .flatten();
         confirmed.ok_or_else(|| temporary("this node is not sure to lead"))?;

@@ -96,7 +96,11 @@ impl RaftClient for MockGroup {
         Err(RaftCallError::Retry)
     }
 
-    async fn read_index(&self) -> Result<u64, RaftCallError> {
+    async fn cover_announced(&self, index: u64) -> Result<u64, RaftCallError> {
+        Ok(index)
+    }
+
+    async fn confirm_leadership(&self) -> Result<u64, RaftCallError> {
         if self.0.leadership_confirmed.load(Ordering::Relaxed) {
             Ok(0)
         } else {

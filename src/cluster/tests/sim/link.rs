@@ -94,9 +94,23 @@ impl RaftNetworkV2<Types> for Link {
         rpc: AppendEntriesRequest<Types>,
         option: RPCOption,
     ) -> Result<AppendResult<Types>, Error> {
+        let leader = self.links.from;
         let append = move |server: Arc<Server>| {
             let rpc = rpc.clone();
-            async move { server.process.raft().append_entries(rpc).await }
+            async move {
+                let process = &server.process;
+                let has_entries = !rpc.entries.is_empty();
+                let result = process.raft().append_entries(rpc).await;
+
+                // Heartbeats have a connection of their own, so they confirm a read meanwhile.
+                if has_entries {
+                    process
+                        .net
+                        .delay_acknowledgement(process.host, leader)
+                        .await;
+                }
+                result
+            }
         };
         self.call(option.soft_ttl(), append).await
     }

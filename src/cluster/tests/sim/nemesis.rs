@@ -54,7 +54,7 @@ async fn inject_fault(world: &World) {
     let hosts: Vec<usize> = world.hosts().iter().map(|host| host.number).collect();
     let target = *world.rng.pick(&hosts);
     let zone = world.hosts()[target].zone.clone();
-    match world.rng.within(0..if zone.is_some() { 17 } else { 12 }) {
+    match world.rng.within(0..if zone.is_some() { 18 } else { 13 }) {
         0 => isolate(
             world,
             "the leader is isolated",
@@ -94,7 +94,8 @@ async fn inject_fault(world: &World) {
             },
         ),
         11 => flaky(world, &hosts),
-        12 | 13 => {
+        12 => delay_acknowledgements(world, &hosts),
+        13 | 14 => {
             let lost = world.hosts().into_iter().filter(|host| host.zone == zone);
             world.checker.count("zones lost");
             crash(world, &Vec::from_iter(lost.map(|host| host.number)));
@@ -132,6 +133,7 @@ fn leader_host(world: &World) -> Option<usize> {
 const CUT: Faults = Faults {
     cut: true,
     drops_calls: false,
+    delays_acknowledgements: false,
     lost: 0,
     late: 0,
     duplicated: 0,
@@ -237,16 +239,28 @@ fn flaky(world: &World, hosts: &[usize]) {
     world.checker.trace("the network is flaky");
     world.checker.count("flaky networks");
     let faults = Faults {
-        cut: false,
-        drops_calls: false,
         lost: world.rng.within(5..60),
         late: world.rng.within(1..12),
         duplicated: world.rng.within(2..20),
+        ..Faults::default()
     };
-    for (from, to) in hosts
-        .iter()
-        .flat_map(|from| hosts.iter().map(move |to| (*from, *to)))
-    {
-        world.net.set(from, to, faults);
+    set_all_links(world, hosts, faults);
+}
+
+fn delay_acknowledgements(world: &World, hosts: &[usize]) {
+    world.checker.trace("acknowledgements are delayed");
+    world.checker.count("delayed acknowledgements");
+    let faults = Faults {
+        delays_acknowledgements: true,
+        ..Faults::default()
+    };
+    set_all_links(world, hosts, faults);
+}
+
+fn set_all_links(world: &World, hosts: &[usize], faults: Faults) {
+    for from in hosts {
+        for to in hosts {
+            world.net.set(*from, *to, faults);
+        }
     }
 }

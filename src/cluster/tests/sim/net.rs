@@ -30,6 +30,8 @@ pub(crate) struct Faults {
     pub cut: bool,
     /// Drops calls but not responses, as a stateful firewall does.
     pub drops_calls: bool,
+    /// Delays every response to an append, so that the leader learns of commits late.
+    pub delays_acknowledgements: bool,
     pub lost: u64,
     pub late: u64,
     pub duplicated: u64,
@@ -138,6 +140,13 @@ impl Net {
     pub(crate) fn carries_calls(&self, from: usize, to: usize) -> bool {
         let outward = self.faults(from, to);
         !outward.cut && !outward.drops_calls && !self.faults(to, from).cut
+    }
+
+    /// Waits for the extra latency of the response to an append.
+    pub(crate) async fn delay_acknowledgement(&self, from: usize, to: usize) {
+        if self.faults(from, to).delays_acknowledgements {
+            SimRuntime::sleep(self.rng.time(SLOW_LATENCY_MS)).await;
+        }
     }
 
     async fn transmit_call(&self, from: usize, to: usize) {

@@ -28,6 +28,7 @@ use super::net::Net;
 use super::runtime::SimRuntime;
 use super::server::Server;
 use super::types::{Raft, now};
+use crate::early_commit::{self, Announcements, Offer};
 use crate::liveness::failover::{Suspicion, handle_ping, handle_suspects};
 use crate::local_node::LocalNode;
 use crate::membership::heartbeats::{HeartbeatTable, receive_heartbeat};
@@ -91,6 +92,7 @@ pub(crate) struct Inner {
     started_at: Duration,
     cluster_clock: ClusterClock,
     raft: OnceLock<Raft>,
+    announcements: Announcements,
     read_index_rounds: CoalescedQuery<Result<u64, RaftCallError>>,
 }
 
@@ -136,6 +138,7 @@ impl Process {
             started_at: now(),
             cluster_clock: ClusterClock::default(),
             raft: OnceLock::new(),
+            announcements: Announcements::default(),
             read_index_rounds: CoalescedQuery::default(),
         };
         Self {
@@ -240,11 +243,40 @@ impl Process {
         }
     }
 
-    async fn confirm_leadership(raft: Raft) -> Result<u64, RaftCallError> {
+    async fn heartbeat_round(raft: Raft) -> Result<u64, RaftCallError> {
         match raft.get_read_linearizer(ReadPolicy::ReadIndex).await {
             Ok(read) => Ok(read.read_log_id().index()),
             Err(error) => Err(call_error(error)),
         }
+    }
+
+    /// Sends the notice that lets a follower commit by itself. It may be lost, late or duplicated like any other call.
+    async fn announce_to(self, follower: NodeId) {
+        let offer = Offer::of(self.raft()).await;
+        let Some(offer) = offer.filter(|offer| offer.includes(follower)) else {
+            return;
+        };
+        let entry = self.announcements.announce(self.raft(), &offer).await;
+        let Some((entry, host)) = entry.zip(self.host_of(follower)) else {
+            return;
+        };
+
+        let leader = self.clone();
+        let commit = move |server: Arc<Server>| {
+            let leader = leader.clone();
+            async move {
+                early_commit::commit(server.process.raft(), entry).await;
+
+                let has_committed =
+                    |node: &Process| node.raft().watch_commit_progress().get() >= Some(entry);
+                if has_committed(&server.process) && !has_committed(&leader) {
+                    leader.checker.count("early commits");
+                }
+            }
+        };
+        self.net
+            .call_within(KEEP_ALIVE, self.host, host, commit)
+            .await;
     }
 
     /// Calls a function on the leader. `None` if the leader changes meanwhile or does not respond.
@@ -297,9 +329,14 @@ impl RaftClient for Process {
     }
 
     async fn write_at(&self, leader: NodeId, payload: Bytes) -> Result<u64, RaftCallError> {
+        let follower = self.id;
         let write = move |process: Process| {
             let payload = payload.clone();
-            async move { process.write(payload).await.ok() }
+            async move {
+                // It starts after the write has reached Raft.
+                process.spawn(process.clone().announce_to(follower));
+                process.write(payload).await.ok()
+            }
         };
         self.at_leader(leader, KEEP_ALIVE, write)
             .await
@@ -307,11 +344,15 @@ impl RaftClient for Process {
             .ok_or(RaftCallError::Retry)
     }
 
-    async fn read_index(&self) -> Result<u64, RaftCallError> {
+    async fn cover_announced(&self, index: u64) -> Result<u64, RaftCallError> {
+        self.announcements.cover(self.raft(), index).await
+    }
+
+    async fn confirm_leadership(&self) -> Result<u64, RaftCallError> {
         if self.is_only_voter() {
             return Ok(self.recovered());
         }
-        let confirm = |process: Self| Self::confirm_leadership(process.raft().clone());
+        let confirm = |process: Self| Self::heartbeat_round(process.raft().clone());
         let round = self.read_index_rounds.join(self, confirm);
         round.await.unwrap_or(Err(RaftCallError::Retry))
     }

@@ -20,7 +20,9 @@ const FEW_SEEDS: u64 = 6;
 const TRACE_TAIL_LINES: usize = 80;
 
 /// Events that dozens of simulations must contain. Without them the runs would prove nothing.
-const EXPECTED_EVENTS: [&str; 37] = [
+const EXPECTED_EVENTS: [&str; 39] = [
+    "early commits",
+    "delayed acknowledgements",
     "clocks stepped forward",
     "clocks stepped back",
     "majorities stepped",
