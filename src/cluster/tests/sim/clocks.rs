@@ -115,7 +115,7 @@ async fn step_clocks(world: World, rng: Rng, until: Duration) {
         );
         host.wall_clock.set(ahead);
 
-        if rng.one_in(8) && now() < until {
+        if rng.one_in(4) && now() < until {
             cold_start(&world, &rng, host.number).await;
         }
     }
