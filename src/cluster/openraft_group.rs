@@ -209,7 +209,16 @@ impl RaftClient for OpenraftGroup {
 
     async fn write(&self, payload: Bytes) -> Result<u64, RaftCallError> {
         let commit = trace::phase(Phase::Commit);
-        let index = self.batcher.write(Payload(payload)).await?;
+        let payload = Payload(payload);
+
+        // A single voter waits for no other node, and its log writer shares the syncs already.
+        let index = match self.node.is_only_voter() {
+            true => {
+                let written = self.node.raft().client_write(payload).await;
+                written.map_err(call_error)?.log_id.index
+            }
+            false => self.batcher.write(payload).await?,
+        };
         commit.applied_at(index);
         Ok(index)
     }
