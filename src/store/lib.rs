@@ -11,7 +11,7 @@
 //! writer                   the single thread that writes to the engine, with group commit
 //! tables                   reads and writes of the tables
 //! checked                  compares the tables with the records that the state requires
-//! append_map               the in-memory map for records on their way to the engine
+//! append_map, overlay      the in-memory map for records on their way to the engine, and reads of both
 //! index, index_keys        the archive (MAM) index, and the keys that are stored with a message
 //! expiry, expired_ranges   delete old records, and track those that may still be on disk
 //! erasure                  deletes erased messages
@@ -34,6 +34,7 @@ pub mod files;
 pub mod index;
 pub mod index_keys;
 mod migration;
+mod overlay;
 pub mod segments;
 pub mod sweeper;
 pub mod tables;

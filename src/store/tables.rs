@@ -4,7 +4,6 @@
 //! Applying an entry yields table writes, and the client may get its response before they reach the
 //! storage engine. Until then they are staged in memory, and reads overlay them on the engine.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
 use std::sync::Arc;
@@ -15,8 +14,9 @@ use hearth_state::{Table, TablePut};
 use tokio::sync::watch;
 
 use super::append_map::AppendMap;
-use super::engine::{Disk, Keyspace, Op, Order, TableReader, first_in_order, up_to_bytes};
+use super::engine::{Disk, Keyspace, Op, Order, TableReader};
 use super::index_keys;
+use super::overlay::Overlay;
 use super::segments::FlushScope;
 use super::writer::{Job, Writer};
 
@@ -139,6 +139,16 @@ impl Tables {
 
     fn staged_mut(&self) -> RwLockWriteGuard<'_, Staged> {
         self.staged.write()
+    }
+
+    fn overlay(&self, space: Keyspace, keys: &Range<u64>) -> Overlay {
+        let staged = self.staged();
+        let found = staged.values.range(space, keys.clone());
+        Overlay(
+            found
+                .map(|(key, (_, value))| (*key, value.clone()))
+                .collect(),
+        )
     }
 
     /// Makes writes visible to readers. Queue them with [`Tables::queue`] in the same order.
@@ -265,13 +275,8 @@ impl TableReader for Tables {
         order: Order,
         limit: usize,
     ) -> io::Result<Vec<(u64, Bytes)>> {
-        if keys.is_empty() {
-            return Ok(Vec::new());
-        }
-        let all = self.with_staged(space, keys.clone(), || {
-            self.engine.range(space, keys, order, limit)
-        })?;
-        Ok(first_in_order(all.into_iter(), order, limit))
+        let overlay = self.overlay(space, &keys);
+        overlay.range(&*self.engine, space, keys, order, limit)
     }
 
     fn page(
@@ -281,54 +286,12 @@ impl TableReader for Tables {
         limit: usize,
         max_bytes: usize,
     ) -> io::Result<Vec<(u64, Bytes)>> {
-        if keys.is_empty() {
-            return Ok(Vec::new());
-        }
-
-        let mut last = None;
-        let mut all = self.with_staged(space, keys.clone(), || {
-            let stored = self.engine.page(space, keys, limit, max_bytes)?;
-            last = stored.last().map(|(key, _)| *key);
-            Ok(stored)
-        })?;
-
-        // The engine may have further records before the next staged one.
-        all.retain(|(key, _)| last.is_none_or(|last| *key <= last));
-        all.truncate(limit);
-        Ok(up_to_bytes(all, max_bytes))
+        let overlay = self.overlay(space, &keys);
+        overlay.page(&*self.engine, space, keys, limit, max_bytes)
     }
 
     fn disk(&self) -> Option<&Arc<Disk>> {
         self.engine.disk()
-    }
-}
-
-impl Tables {
-    /// The staged values of `keys` over the records that `read` returns, in ascending order.
-    fn with_staged(
-        &self,
-        space: Keyspace,
-        keys: Range<u64>,
-        read: impl FnOnce() -> io::Result<Vec<(u64, Bytes)>>,
-    ) -> io::Result<Vec<(u64, Bytes)>> {
-        // Read staged values first. A value reaches the engine before it is unstaged, so none is
-        // missed.
-        let staged: Vec<(u64, Bytes)> = self
-            .staged()
-            .values
-            .range(space, keys)
-            .map(|(key, (_, value))| (*key, value.clone()))
-            .collect();
-
-        let mut stored = read()?;
-        if staged.is_empty() {
-            stored.sort_by_key(|(key, _)| *key);
-            return Ok(stored);
-        }
-
-        let mut all: BTreeMap<u64, Bytes> = stored.into_iter().collect();
-        all.extend(staged);
-        Ok(all.into_iter().collect())
     }
 }
 
