@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use hearth_actors::{FrozenState, Replica};
 use hearth_state::{FormatRules, Table, encoding};
-use hearth_store::engine::{Keyspace, Order, TableReader};
+use hearth_store::engine::{Disk, Keyspace, Order, TableReader};
 use hearth_store::erasure::delete_erased;
 use hearth_store::expiry::delete_expired;
 use hearth_store::file_ownership::dir_size;
@@ -72,6 +72,21 @@ impl<R: Replica> RaftNode<R> {
             .tables
             .migrate(&self.inner.writer, progress)
             .await
+    }
+
+    /// Lets the log use a journal from now on. The tables must be in segments.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub async fn start_journal(&self) -> io::Result<()> {
+        let Some(disk) = self.inner.tables.disk().cloned() else {
+            return Ok(());
+        };
+
+        match blocking(move || disk.has_journal()).await? {
+            true => Ok(()),
+            false => self.inner.writer.write(vec![Disk::journal_marker()?]).await,
+        }
     }
 
     /// Frees the unused space in sled's file.

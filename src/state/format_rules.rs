@@ -364,6 +364,8 @@ since! {
     records_time,
     /// The state has the networks that have recently used each credential, and how often an account's login throttle was lifted.
     records_known_networks,
+    /// Each node syncs its log in a journal, which older releases do not read.
+    has_log_journal,
 }
 
 #[cfg(test)]

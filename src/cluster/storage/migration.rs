@@ -1,4 +1,4 @@
-//! Migrates this node's tables once the cluster writes a format that has them in segments.
+//! Migrates this node's store once the cluster writes a format that allows it: the tables move to segments, and the log gets a journal.
 //!
 //! A large store waits for its turn, so that the other nodes keep their speed. The turns are not needed for safety.
 
@@ -38,14 +38,12 @@ struct Migration {
 
 impl Cluster {
     pub(super) fn start_migration(&self) {
-        if self.group.node().segments().is_none() {
-            let worker = Worker::per_node("table-migration").every(RETRY_INTERVAL);
-            let migration = Migration {
-                cluster: self.clone(),
-                too_little: 0,
-            };
-            self.workers().spawn(worker, migration);
-        }
+        let worker = Worker::per_node("table-migration").every(RETRY_INTERVAL);
+        let migration = Migration {
+            cluster: self.clone(),
+            too_little: 0,
+        };
+        self.workers().spawn(worker, migration);
     }
 }
 
@@ -61,6 +59,7 @@ impl Task for Migration {
                     .store(true, Ordering::Relaxed);
                 Ok(Next::Done)
             }
+            Ok(Next::Done) => self.start_journal().await,
             next => Ok(next?),
         }
     }
@@ -70,7 +69,7 @@ impl Migration {
     async fn attempt(&mut self) -> io::Result<Next> {
         let cluster = self.cluster.clone();
         let node = cluster.group.node().clone();
-        if node.segments().is_some() {
+        if !node.has_old_layout() {
             return Ok(Next::Done);
         }
         if !cluster.views.load().rules().keeps_tables_in_segments() {
@@ -117,6 +116,15 @@ impl Migration {
                 Ok(Next::Idle)
             }
         }
+    }
+
+    async fn start_journal(&self) -> RunResult {
+        if !self.cluster.views.load().rules().has_log_journal() {
+            return Ok(Next::After(INTERVAL));
+        }
+
+        self.cluster.group.node().start_journal().await?;
+        Ok(Next::Done)
     }
 
     fn report(&self, what: &str) {

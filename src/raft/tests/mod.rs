@@ -4,6 +4,7 @@
 mod backup;
 mod crash;
 mod defragmentation;
+mod journal;
 mod log_reads;
 mod log_repair;
 mod lost_snapshot;

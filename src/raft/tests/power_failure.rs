@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use hearth_base::sync::Mutex;
 use hearth_store::engine::{Keyspace, LogEngine, Op, SledEngine};
 use hearth_store::testing::{SYNC_OBSERVER, SeededRng};
 
+use super::journal::with_journal;
 use super::sled::{CACHE, copy, everything, put, write};
 
 /// Appends to the log and the audit table, sometimes with a purge, a truncation or a message.
@@ -42,7 +43,7 @@ fn batch(rng: &mut SeededRng, ends: &mut [u64; 2]) -> Vec<Op> {
     ops
 }
 
-/// sled's file at two consecutive syncs, to simulate a power failure between them.
+/// A file at two consecutive syncs, to simulate a power failure between them.
 struct SyncInterval {
     before: Vec<u8>,
     after: Vec<u8>,
@@ -121,12 +122,18 @@ fn record_sync(descriptor: i32) {
 
 /// Writes batches and simulates power failures between syncs. Only whole batches may survive,
 /// including all that were durable.
-fn cut_power(seed: u64, rounds: u64, mut batch: impl FnMut(&mut SeededRng) -> Vec<Op>) {
+fn cut_power(
+    create: fn(&Path) -> SledEngine,
+    seed: u64,
+    rounds: u64,
+    mut batch: impl FnMut(&mut SeededRng) -> Vec<Op>,
+) {
     let dir = tempfile::tempdir().unwrap();
     let (store, left) = (dir.path().join("store"), dir.path().join("left"));
-    let mut engine = SledEngine::open(&store, CACHE).unwrap();
+    let mut engine = create(&store);
     let mut rng = SeededRng(seed);
     let file = |name: &str| fs::read(store.join(name)).unwrap();
+    let journal = || fs::read(store.join("journal")).unwrap_or_default();
     let db = store.join("db").canonicalize().unwrap();
 
     engine.disable_defragmentation();
@@ -135,6 +142,7 @@ fn cut_power(seed: u64, rounds: u64, mut batch: impl FnMut(&mut SeededRng) -> Ve
 
     for _ in 0..rounds {
         let synced = file("synced");
+        let old_journal = journal();
         let mut states = vec![everything(&*engine.reader())];
         for _ in 0..=rng.below(3) {
             write(&mut engine, batch(&mut rng));
@@ -142,11 +150,16 @@ fn cut_power(seed: u64, rounds: u64, mut batch: impl FnMut(&mut SeededRng) -> Ve
         }
         engine.sync().unwrap();
 
-        let files = {
+        let versions_of_db = {
             let mut all = SYNCED.lock();
             let newest = Vec::from_iter(all[&db].last().cloned());
             all.insert(db.clone(), newest).unwrap()
         };
+        let (name, files) = match journal() {
+            new if new == old_journal => ("db", versions_of_db),
+            new => ("journal", vec![old_journal, new]),
+        };
+
         let interval = |pair: &[Vec<u8>]| SyncInterval::new(pair[0].clone(), pair[1].clone());
         let intervals: Vec<SyncInterval> = files.windows(2).map(interval).collect();
         let mut cuts = Vec::new();
@@ -160,7 +173,7 @@ fn cut_power(seed: u64, rounds: u64, mut batch: impl FnMut(&mut SeededRng) -> Ve
         }
         for (interval, sectors) in cuts {
             copy(&store, &left);
-            fs::write(left.join("db"), interval.file_with(&sectors)).unwrap();
+            fs::write(left.join(name), interval.file_with(&sectors)).unwrap();
             fs::write(left.join("synced"), &synced).unwrap();
             let found = everything(&*SledEngine::open(&left, CACHE).unwrap().reader());
             assert!(
@@ -175,12 +188,22 @@ fn cut_power(seed: u64, rounds: u64, mut batch: impl FnMut(&mut SeededRng) -> Ve
     SYNCED.lock().remove(&db);
 }
 
+fn without_journal(dir: &Path) -> SledEngine {
+    SledEngine::open(dir, CACHE).unwrap()
+}
+
 #[test]
 fn a_power_cut_leaves_only_whole_batches() {
     for seed in 0..3 {
         let mut ends = [0, 0];
-        cut_power(seed, 40, |rng| batch(rng, &mut ends));
+        cut_power(without_journal, seed, 40, |rng| batch(rng, &mut ends));
     }
+}
+
+#[test]
+fn a_power_cut_leaves_only_whole_batches_of_the_journal() {
+    let mut ends = [0, 0];
+    cut_power(with_journal, 3, 25, |rng| batch(rng, &mut ends));
 }
 
 /// Mixes megabyte-sized appends, overwrites and deletions with small ones.
@@ -188,7 +211,7 @@ fn a_power_cut_leaves_only_whole_batches() {
 #[ignore = "slow"]
 fn a_power_cut_leaves_only_whole_batches_of_any_size() {
     let mut ends = [0, 0];
-    cut_power(7, 8, |rng| {
+    cut_power(with_journal, 7, 8, |rng| {
         let mut ops = batch(rng, &mut ends);
         let size = usize::try_from(rng.below(2_000_000)).unwrap();
         match rng.below(3) {
@@ -211,7 +234,7 @@ fn a_power_cut_leaves_only_whole_batches_of_any_size() {
 #[test]
 fn a_power_cut_between_deletions_and_appends_leaves_the_store_intact() {
     let mut end = 0;
-    cut_power(1, 16, |rng| {
+    cut_power(without_journal, 1, 16, |rng| {
         if end > 0 && rng.below(2) == 0 {
             let (space, key) = (Keyspace::Log, rng.below(end));
             return vec![Op::Delete { space, key }];

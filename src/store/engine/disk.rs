@@ -11,10 +11,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+use hearth_base::ids::random_bytes;
 use hearth_base::sync::{Mutex, MutexGuard};
 use tokio::sync::oneshot;
 
-use super::sled::{DefragmentationRequests, LogIntegrity, Request, SledEngine};
+use super::sled::{DefragmentationRequests, LogIntegrity, META_JOURNAL, Request, SledEngine};
 use super::{Batch, Keyspace, LogEngine, Op, Order, TableReader};
 use crate::segments::{Segments, TABLES_DIR};
 use crate::writer::Writer;
@@ -47,6 +48,25 @@ impl Disk {
             key: META_SEGMENTED,
             value: Bytes::new(),
         }
+    }
+
+    /// The write that gives a store a journal, which releases before store format 7 would ignore. A store gets it only once.
+    ///
+    /// # Errors
+    /// The system has no random numbers.
+    pub fn journal_marker() -> io::Result<Op> {
+        let salt: [u8; 8] = random_bytes().map_err(io::Error::other)?;
+        Ok(Op::Put {
+            space: Keyspace::Meta,
+            key: META_JOURNAL,
+            value: Bytes::copy_from_slice(&salt),
+        })
+    }
+
+    /// # Errors
+    /// The log's metadata cannot be read.
+    pub fn has_journal(&self) -> io::Result<bool> {
+        Ok(self.sled.get(Keyspace::Meta, META_JOURNAL)?.is_some())
     }
 
     /// Whether a log says that its tables are in segments.
@@ -91,7 +111,7 @@ impl Disk {
         let (done, mut result) = oneshot::channel();
         self.defragmentations.add(Request { first_entry, done });
         loop {
-            // The engine starts and finishes a defragmentation only before a write.
+            // The engine starts and finishes a defragmentation only before a write to sled, such as a deletion.
             let no_op = Op::Delete {
                 space: Keyspace::Meta,
                 key: META_UNUSED,

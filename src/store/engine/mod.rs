@@ -233,7 +233,8 @@ pub trait LogEngine: Send + 'static {
     /// The disk failed.
     fn sync(&mut self) -> io::Result<()>;
 
-    /// Writes and syncs something that changes no data, so that an idle node notices a stalled disk or a deleted file.
+    /// Empties the journal, and writes and syncs something that changes no data, so that an idle node notices a stalled disk
+    /// or a deleted file.
     ///
     /// # Errors
     /// The disk failed.

@@ -5,7 +5,9 @@ use std::ops::Range;
 
 use bytes::Bytes;
 
-use crate::engine::{Batch, Keyspace, LogEngine, MemoryDisk, Op, Order, SledEngine, TableReader};
+use crate::engine::{
+    Batch, Disk, Keyspace, LogEngine, MemoryDisk, Op, Order, SledEngine, TableReader,
+};
 use crate::testing::SeededRng;
 
 const CACHE: u64 = 8 << 20;
@@ -151,9 +153,16 @@ fn compare(reader: &dyn TableReader, model: &Model, rng: &mut SeededRng) {
     }
 }
 
+/// With an odd seed, the store has a journal.
 fn reads_like_a_map<E: LogEngine>(seed: u64, rounds: u64, open: impl Fn() -> E) {
     let (mut rng, mut model) = (SeededRng(seed), Model::new());
     let mut engine = open();
+    if seed % 2 == 1 {
+        let marker = Disk::journal_marker().unwrap();
+        apply(&mut model, &marker);
+        engine.write(Batch { ops: vec![marker] }).unwrap();
+    }
+
     for _ in 0..rounds {
         let mut batch = Batch::default();
         for _ in 0..=rng.below(3) {
@@ -164,6 +173,10 @@ fn reads_like_a_map<E: LogEngine>(seed: u64, rounds: u64, open: impl Fn() -> E) 
             }
         }
         engine.write(batch).unwrap();
+        // After a deletion, only a sync lets batches into the journal again.
+        if rng.below(2) == 0 {
+            engine.sync().unwrap();
+        }
         if rng.below(12) == 0 {
             engine.sync().unwrap();
             engine.close();

@@ -16,8 +16,10 @@
 //! - *Bounded file size.* sled reuses too little of the deleted space. [`Defragmenter`] reclaims
 //!   it.
 //!
+//! From store format 7, most batches are synced in a [`journal`] instead, and reach sled together with later ones.
+//!
 //! ```text
-//! writer ── Batch ──▶ WriteSet ──▶ records of at most 4 KiB, then the CommitRecord ──▶ sled
+//! writer ── Batch ──▶ Journal ──▶ WriteSet ──▶ records of at most 4 KiB, then the CommitRecord ──▶ sled
 //! ```
 //!
 //! [`record`] describes the bytes of a record.
@@ -27,6 +29,8 @@ mod commit_record;
 mod defragmenter;
 mod file_format;
 mod integrity;
+mod journal;
+mod journaled;
 mod last_entry;
 mod open_db;
 mod opening;
@@ -55,6 +59,9 @@ use self::defragmenter::Defragmenter;
 pub(super) use self::defragmenter::{DefragmentationRequests, Request};
 use self::integrity::Expected;
 pub use self::integrity::LogIntegrity;
+use self::journal::Journal;
+pub(super) use self::journal::META_JOURNAL;
+use self::journaled::Journaled;
 use self::last_entry::LastEntry;
 use self::open_db::OpenDb;
 use self::opening::StoreCopy;
@@ -67,6 +74,7 @@ pub use self::trial::init_recovery_trials;
 use self::watermark::DurableWatermark;
 use self::write_set::{RecordChanges, WriteSet};
 use super::{Batch, Keyspace, LogEngine, Op, TableReader, damaged};
+use crate::segments::unless_damaged;
 
 /// Whatever has deleted the files may still be at work, so writing them again is tried several times.
 const RESTORE_ATTEMPTS: u32 = 5;
@@ -81,8 +89,11 @@ pub struct SledEngine {
     db: OpenDb,
     integrity: Arc<LogIntegrity>,
     watermark: DurableWatermark,
-    /// The commit record of the newest batch.
+    /// The commit record of sled's newest batch, but with the number of the journal's newest one.
     commit: CommitRecord,
+    /// `None` until the engine is active, and in a store without one.
+    journal: Option<Journal>,
+    journaled: Journaled,
     defragmenter: Defragmenter,
     page_cache: PageCacheCharge,
     /// Readers hold it shared. The writer holds it exclusively while a batch moves values between
@@ -130,6 +141,7 @@ impl SledEngine {
         let db = open_sled(opened, cache_bytes)?;
         let file = sync_files(opened, &db, is_new)?;
         let mut commit = CommitRecord::read(&db)?;
+        let journaled = replay_journal(dir, &mut commit)?;
         let watermark = check_watermark(dir, watermark, &db, &commit)?;
 
         let db = OpenDb::new(db, file);
@@ -147,6 +159,8 @@ impl SledEngine {
             db,
             watermark,
             commit,
+            journal: None,
+            journaled,
             defragmenter: Defragmenter::new(dir, cache_bytes),
             page_cache: PageCacheCharge::new(cache_bytes),
             layout: Arc::default(),
@@ -186,8 +200,12 @@ impl SledEngine {
         }
 
         let copy = new_copy()?;
-        let db = ArcSwapOption::from_pointee(open_sled(&copy.dir, cache_bytes)?);
-        read(&SledReader::new(Arc::new(db), Arc::default()))
+        let db = open_sled(&copy.dir, cache_bytes)?;
+        let replay = |mut commit| replay_journal(dir, &mut commit);
+        let journaled = unless_damaged(CommitRecord::read(&db).and_then(replay))?;
+
+        let sled = SledReader::new(Arc::new(ArcSwapOption::from_pointee(db)), Arc::default());
+        read(&journaled.unwrap_or_default().over(sled))
     }
 
     /// # Errors
@@ -227,6 +245,81 @@ impl SledEngine {
         self.defragmenter.due_at = u64::MAX;
     }
 
+    fn sled_reader(&self) -> SledReader {
+        SledReader::new(self.db.shared(), Arc::clone(&self.layout))
+    }
+
+    /// Writes the journal's values to sled, without a sync.
+    fn drain_journal(&mut self) -> io::Result<()> {
+        let ops = self.journaled.to_ops();
+        if !ops.is_empty() {
+            self.write_to_sled(Batch { ops })?;
+            self.journaled.clear();
+        }
+        Ok(())
+    }
+
+    /// Makes everything durable in sled, so that the journal can begin again.
+    fn checkpoint(&mut self) -> io::Result<()> {
+        self.drain_journal()?;
+        self.db.sync()?;
+        self.integrity.set_synced_end(self.db.synced_end()?);
+
+        if let Some(journal) = &mut self.journal {
+            journal.rewind();
+        }
+        Ok(())
+    }
+
+    fn write_to_sled(&mut self, batch: Batch) -> io::Result<()> {
+        let had_journal = self.commit.meta.contains_key(&META_JOURNAL);
+        if let Some(journal) = &mut self.journal {
+            journal.bypass();
+        }
+
+        let reader = self.sled_reader();
+        self.commit.last_entry = LastEntry::after(self.commit.last_entry, &batch.ops, &reader)?;
+
+        let db = self.db.db()?;
+        let CommitRecord { meta, ends, .. } = &mut self.commit;
+        let mut writes = WriteSet::new(&db, ends);
+        for op in batch.ops {
+            match op {
+                // The metadata is stored inside the commit record.
+                Op::Put {
+                    space: Keyspace::Meta,
+                    key,
+                    value,
+                } => drop(meta.insert(key, value)),
+                Op::Delete {
+                    space: Keyspace::Meta,
+                    key,
+                } => drop(meta.remove(&key)),
+                Op::DeleteRange {
+                    space: Keyspace::Meta,
+                    keys,
+                } => meta.retain(|key, _| !keys.contains(key)),
+                Op::Put { space, key, value } => writes.put(space, key, value)?,
+                Op::Delete { space, key } => writes.delete(space, key..key.saturating_add(1))?,
+                Op::DeleteRange { space, keys } => writes.delete(space, keys)?,
+            }
+        }
+
+        let layout = writes.moves_values().then(|| Arc::clone(&self.layout));
+        let changes = writes.into_changes()?;
+        let (added, removed) = changes.sizes(&db)?;
+        self.defragmenter.count(added, removed);
+
+        // The batch that announces a journal may become durable at any time, so the file must exist first.
+        if !had_journal {
+            self.journal = Journal::create(&self.dir, &self.commit)?;
+        }
+
+        let _exclusive = layout.as_deref().map(RwLock::write);
+        self.commit.batch += 1;
+        self.store(changes)
+    }
+
     /// Writes the records of a batch, its commit record last.
     fn store(&mut self, changes: RecordChanges) -> io::Result<()> {
         let (commit_key, commit) = self.commit.encode()?;
@@ -255,8 +348,10 @@ impl SledEngine {
     }
 
     /// Starts a defragmentation copy if one is due, and switches to one that is ready. Called
-    /// before each write.
+    /// before each batch that bypasses the journal.
     pub fn defragment(&mut self) -> io::Result<()> {
+        self.drain_journal()?;
+
         let length = self.db.length()?;
         self.page_cache.set_file_length(length);
         let ready = self.defragmenter.poll(&self.db.db()?, length);
@@ -267,10 +362,13 @@ impl SledEngine {
         }
     }
 
+    /// The replacement must have the journal's values. The journal is replaced too, because its old records may have erased text.
     fn switch_to(&mut self, replacement: Replacement) -> io::Result<()> {
         self.integrity.set_expected(None);
         let (db, file) = replacement.install()?;
         self.db.replace(db, file);
+        self.journal = Journal::create(&self.dir, &self.commit)?;
+
         self.integrity
             .set_expected(Some(Expected::of_new(&self.dir)?));
         self.integrity.set_synced_end(self.db.synced_end()?);
@@ -280,7 +378,11 @@ impl SledEngine {
 
     /// Whether the open files are still those in the directory.
     fn has_files(&self) -> io::Result<bool> {
-        Ok(self.integrity.is_linked()? && self.watermark.is_linked(&self.dir)?)
+        let has_journal = match &self.journal {
+            Some(journal) => journal.is_linked(&self.dir)?,
+            None => true,
+        };
+        Ok(has_journal && self.integrity.is_linked()? && self.watermark.is_linked(&self.dir)?)
     }
 
     /// Writes the files again if they were deleted or replaced. sled can still read the one that it has open.
@@ -289,6 +391,7 @@ impl SledEngine {
             return Ok(());
         }
         tracing::error!("files of the log were deleted or replaced; writing them again");
+        self.drain_journal()?;
 
         let mut restored = self.restore();
         for _ in 1..RESTORE_ATTEMPTS {
@@ -341,55 +444,40 @@ impl LogEngine for SledEngine {
         if let Some(copy) = self.copy.take() {
             copy.install()?;
         }
+
+        // A new file, because a record after a torn one would become valid again once its predecessor is written.
+        self.checkpoint()?;
+        self.journal = Journal::create(&self.dir, &self.commit)?;
+
         self.watermark.set(self.commit.batch)
     }
 
     fn write(&mut self, batch: Batch) -> io::Result<()> {
         self.activate()?;
-        self.defragment()?;
 
-        let reader = SledReader::new(self.db.shared(), Arc::clone(&self.layout));
-        self.commit.last_entry = LastEntry::after(self.commit.last_entry, &batch.ops, &reader)?;
-
-        let db = self.db.db()?;
-        let CommitRecord { meta, ends, .. } = &mut self.commit;
-        let mut writes = WriteSet::new(&db, ends);
-        for op in batch.ops {
-            match op {
-                // The metadata is stored inside the commit record.
-                Op::Put {
-                    space: Keyspace::Meta,
-                    key,
-                    value,
-                } => drop(meta.insert(key, value)),
-                Op::Delete {
-                    space: Keyspace::Meta,
-                    key,
-                } => drop(meta.remove(&key)),
-                Op::DeleteRange {
-                    space: Keyspace::Meta,
-                    keys,
-                } => meta.retain(|key, _| !keys.contains(key)),
-                Op::Put { space, key, value } => writes.put(space, key, value)?,
-                Op::Delete { space, key } => writes.delete(space, key..key.saturating_add(1))?,
-                Op::DeleteRange { space, keys } => writes.delete(space, keys)?,
-            }
+        if let Some(journal) = &mut self.journal
+            && journal.add(&batch.ops)?
+        {
+            self.journaled.extend(batch.ops);
+            return Ok(());
         }
 
-        let layout = writes.moves_values().then(|| Arc::clone(&self.layout));
-        let changes = writes.into_changes()?;
-        let (added, removed) = changes.sizes(&db)?;
-        self.defragmenter.count(added, removed);
-
-        let _exclusive = layout.as_deref().map(RwLock::write);
-        self.commit.batch += 1;
-        self.store(changes)
+        self.defragment()?;
+        self.write_to_sled(batch)
     }
 
     fn sync(&mut self) -> io::Result<()> {
         self.activate()?;
-        self.db.sync()?;
-        self.integrity.set_synced_end(self.db.synced_end()?);
+
+        match self
+            .journal
+            .as_mut()
+            .filter(|journal| !journal.is_bypassed())
+        {
+            Some(journal) => self.commit.batch = journal.sync(self.commit.batch)?,
+            None => self.checkpoint()?,
+        }
+
         self.restore_if_deleted()?;
         self.watermark.set(self.commit.batch)
     }
@@ -398,13 +486,15 @@ impl LogEngine for SledEngine {
         if !self.is_active {
             return Ok(());
         }
+
+        self.checkpoint()?;
         self.restore_if_deleted()?;
-        self.watermark.set(self.watermark.batches())?;
+        self.watermark.set(self.commit.batch)?;
         self.watermark.sync()
     }
 
     fn reader(&self) -> Arc<dyn TableReader> {
-        Arc::new(SledReader::new(self.db.shared(), Arc::clone(&self.layout)))
+        Arc::new(self.journaled.over(self.sled_reader()))
     }
 
     /// Returns once the files are released.
@@ -422,6 +512,8 @@ impl LogEngine for SledEngine {
             tracing::warn!(%error, "cannot tell whether the log engine has released its files");
         }
         self.copy = None;
+        self.journal = None;
+        self.journaled.clear();
     }
 }
 
@@ -463,7 +555,17 @@ fn sync_files(dir: &Path, db: &::sled::Db, is_new: bool) -> io::Result<File> {
     Ok(file)
 }
 
-/// Checks that sled has recovered every batch that was synced. An empty store gets a new watermark.
+/// Reads the journal's batches after `commit`, and counts them in it.
+fn replay_journal(dir: &Path, commit: &mut CommitRecord) -> io::Result<Journaled> {
+    let journaled = Journaled::default();
+    for ops in journal::read(dir, commit)? {
+        journaled.extend(ops);
+        commit.batch += 1;
+    }
+    Ok(journaled)
+}
+
+/// Checks that sled and the journal have every batch that was synced. An empty store gets a new watermark.
 fn check_watermark(
     dir: &Path,
     watermark: Option<DurableWatermark>,

@@ -16,7 +16,7 @@ use crate::engine::{Keyspace, Order, TableReader, closed, damaged, first_in_orde
 /// Maximum value size, in bytes. A larger length means corruption.
 const MAX_VALUE: u64 = 1 << 30;
 
-/// The [`TableReader`] of the sled engine.
+/// Reads what sled has, without the journal.
 pub(super) struct SledReader {
     db: SharedDb,
     /// Keeps the writer from moving values between records during a read.
