@@ -24,7 +24,7 @@ def noise(size: int) -> str:
 
 
 def add_reader(node: Node) -> None:
-    """Creates the user `reader`, whose messages are only archived. First waits until a new node has moved its tables out of sled."""
+    """Creates the user `reader`, whose messages are only archived. First waits until a new node has its segments and its journal."""
     eventually(lambda: all(one["lastRunDate"] for one in overview(node).get("workers", []) if one["name"] == "table-migration"), "the tables")
     properties = [{"key": "hearth.offlineQueue", "value": "false"}]
     assert node.api("POST", "/users", json={"username": "reader", "password": "secret", "properties": properties}).ok
@@ -68,12 +68,17 @@ def segments(node: Node, table: str = "archive") -> list[pathlib.Path]:
 
 
 def flip_in_log(node: Node, text: str) -> None:
-    """Damages every copy of a text in sled's file."""
+    """Damages every copy of a text in sled's file, once it has moved there from the journal."""
     path, at = node.data / "log/db", -1
+    eventually(lambda: text[:40].encode() in path.read_bytes(), "a checkpoint")
+
     content = path.read_bytes()
-    assert text[:40].encode() in content
     while (at := content.find(text[:40].encode(), at + 1)) >= 0:
         flip(path, at)
+
+
+def is_in_log(node: Node, text: str) -> bool:
+    return any(text[:40].encode() in (node.data / "log" / name).read_bytes() for name in ("journal", "db"))
 
 
 def stored_files(node: Node) -> list[pathlib.Path]:

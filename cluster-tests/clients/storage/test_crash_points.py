@@ -34,7 +34,9 @@ pytestmark = pytest.mark.needs("strace")
 # A snapshot and a purge after every few messages.
 CONFIG = "[store]\nsnapshot_log_entries = 8\nkept_log_bytes = 0\n"
 RESTARTS = 6
-SERVER_KINDS = frozenset({"rename data/log/db", "rename data/snapshots/#-#-#.snapshot", "fdatasync data/log/db"})
+SERVER_KINDS = frozenset(
+    {"rename data/log/db", "fdatasync data/log/db", "rename data/log/journal", "fdatasync data/log/journal", "rename data/snapshots/#-#-#.snapshot"}
+)
 
 
 @dataclasses.dataclass(frozen=True)

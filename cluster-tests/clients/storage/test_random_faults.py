@@ -28,7 +28,7 @@ from storage.support import add_reader, archive, compact, copy_data, fingerprint
 
 pytestmark = pytest.mark.needs("loop")
 
-FILES = ("log/db", "log/s", "tables/archive/0", "tables/audit/0", "tables/changes/0", "manifest", "snapshots/", "index/", "node.json")
+FILES = ("log/db", "log/journal", "log/s", "tables/archive/0", "tables/audit/0", "tables/changes/0", "manifest", "snapshots/", "index/", "node.json")
 FAULTS = ("read error", "write error", "bit flip", "power cut")
 ROLLED_BACK = ("tables/archive/manifest", "segment", "tables", "snapshots", "index", "log/db", "log")
 CONFIG = "[store]\nsnapshot_log_entries = 40\nkept_log_bytes = 100000\n"

@@ -18,7 +18,7 @@ from harness.node import Node
 from harness.offline import stored_bytes, succeeds
 from harness.process import crash, exits, let_pass
 from harness.waiting import eventually
-from storage.support import add_reader, archive, compact, fill, fingerprint, flip_in_log, restored, segments
+from storage.support import add_reader, archive, compact, fill, fingerprint, flip_in_log, is_in_log, restored, segments
 
 
 @pytest.fixture
@@ -49,7 +49,7 @@ def test_a_start_that_fails_changes_nothing_and_tells_a_read_error_from_damage(n
     compact(node)
     bodies += fill(node, 5)
     crash(node)
-    for path in ("log/db", "manifest", "snapshots/"):
+    for path in ("log/db", "log/journal", "manifest", "snapshots/"):
         with disk.fail(Operation.READ, path=path):
             error = refusal(node)
             assert "Input/output error" in error and "damaged" not in error
@@ -237,12 +237,12 @@ def test_an_idle_node_purges_its_log_within_two_hours():
     clock = Clock()
     node = Node(faults=[clock]).serving()
     add_reader(node)
-    text = fill(node, 3)[-1][:40].encode()
-    assert text in (node.data / "log/db").read_bytes()
+    text = fill(node, 3)[-1]
+    assert is_in_log(node, text)
     let_pass(node, clock, datetime.timedelta(minutes=61))
     eventually(lambda: any(one["name"] == "snapshots" and one["lastRunDate"] for one in overview(node)["workers"]), "the first run")
     let_pass(node, clock, datetime.timedelta(minutes=61))
-    eventually(lambda: text not in (node.data / "log/db").read_bytes(), "the purge")
+    eventually(lambda: not is_in_log(node, text), "the purge")
     assert node.stop() == 0
 
 
@@ -255,7 +255,7 @@ def test_expired_messages_free_their_space_and_the_log_forgets_them_within_hours
 
     def is_gone():
         let_pass(node, clock, datetime.timedelta(minutes=31))
-        return 0 < size() < 12 * 20_000 and bodies[0][:40].encode() not in (node.data / "log/db").read_bytes()
+        return 0 < size() < 12 * 20_000 and not is_in_log(node, bodies[0])
 
     eventually(is_gone, "the expiry")
     assert archive(node) == bodies[-10:]

@@ -183,7 +183,7 @@ fn damaged(rounds: u32) {
         // Most damage hits the log.
         let of_log: Vec<_> = files
             .iter()
-            .filter(|file| file.starts_with("log/db"))
+            .filter(|file| file.starts_with("log/db") || file.starts_with("log/journal"))
             .collect();
         let file = if round % 2 == 0 {
             pick(&of_log, &mut rng)
@@ -300,10 +300,12 @@ fn a_damaged_file_is_reported_in_one_line() {
         &|dir| duplicate_segment_header(&dir.join("log/db")),
         "is damaged (sled at",
     );
-    assert_refused(
-        &|dir| fs::remove_file(dir.join("log/synced")).unwrap(),
-        "is damaged",
-    );
+    for file in ["log/synced", "log/journal"] {
+        assert_refused(
+            &|dir| fs::remove_file(dir.join(file)).unwrap(),
+            "is damaged",
+        );
+    }
     assert_refused(
         &|dir| {
             snapshots(dir)

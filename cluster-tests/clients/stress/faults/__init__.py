@@ -5,7 +5,7 @@ import dataclasses
 from collections.abc import AsyncIterator, Callable
 
 # Parts of paths in a data directory.
-FILES = ("log/db", "log/db", "log/s", "tables/", "snapshots/", "index/", "files/")
+FILES = ("log/db", "log/journal", "log/s", "tables/", "snapshots/", "index/", "files/")
 
 
 @dataclasses.dataclass(frozen=True)
