@@ -8,7 +8,7 @@ use std::path::Path;
 use hearth_store::engine::{Disk, Keyspace, LogEngine, Op, Order, SledEngine, TableReader};
 
 use super::node::{SLED, no_snapshots, start};
-use super::sled::{CACHE, put, write};
+use super::sled::{CACHE, put, with_sled, write};
 
 fn open(dir: &Path) -> io::Result<SledEngine> {
     SledEngine::open(dir, CACHE)
@@ -75,6 +75,28 @@ fn a_small_batch_is_durable_without_sled_until_the_node_is_idle() {
     drop(engine);
     fs::write(dir.path().join("journal"), "").unwrap();
     assert_opens_with(dir.path(), 0..5);
+}
+
+/// An older release would write batches with the numbers of those in the journal.
+#[test]
+fn only_a_store_that_was_closed_cleanly_has_the_commit_record_of_older_releases() {
+    let dir = tempfile::tempdir().unwrap();
+    // The record has its kind before its format.
+    let format = || with_sled(dir.path(), |db| db.get([0]).unwrap().unwrap()[1]);
+
+    let mut engine = with_journal(dir.path());
+    append(&mut engine, 0..3, 100);
+    engine.prepare_close().unwrap();
+    drop(engine);
+    assert_eq!(format(), 1);
+
+    fs::remove_file(dir.path().join("journal")).unwrap();
+    let mut engine = open(dir.path()).unwrap();
+    engine.probe().unwrap();
+    append(&mut engine, 3..6, 100);
+    drop(engine);
+    assert_eq!(format(), 2);
+    assert_opens_with(dir.path(), 0..6);
 }
 
 /// Records of one size begin where those of the previous pass did.

@@ -45,7 +45,7 @@ pub(super) fn write(engine: &mut SledEngine, ops: Vec<Op>) {
 }
 
 /// Opens the files with sled itself.
-fn with_sled<T>(dir: &Path, work: impl FnOnce(&::sled::Db) -> T) -> T {
+pub(super) fn with_sled<T>(dir: &Path, work: impl FnOnce(&::sled::Db) -> T) -> T {
     let db = ::sled::open(dir).unwrap();
     let result = work(&db);
     db.flush().unwrap();

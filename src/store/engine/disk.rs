@@ -258,6 +258,10 @@ impl LogEngine for DiskEngine {
         self.sled.probe()
     }
 
+    fn prepare_close(&mut self) -> io::Result<()> {
+        self.sled.prepare_close()
+    }
+
     fn reader(&self) -> Arc<dyn TableReader> {
         Arc::new(Arc::clone(&self.disk))
     }

@@ -242,6 +242,14 @@ pub trait LogEngine: Send + 'static {
         Ok(())
     }
 
+    /// Like [`LogEngine::probe`], and leaves the store in a state that needs no replay.
+    ///
+    /// # Errors
+    /// The disk failed.
+    fn prepare_close(&mut self) -> io::Result<()> {
+        self.probe()
+    }
+
     /// A reader for any thread.
     fn reader(&self) -> Arc<dyn TableReader>;
 
@@ -264,6 +272,10 @@ impl LogEngine for Box<dyn LogEngine> {
 
     fn probe(&mut self) -> io::Result<()> {
         (**self).probe()
+    }
+
+    fn prepare_close(&mut self) -> io::Result<()> {
+        (**self).prepare_close()
     }
 
     fn reader(&self) -> Arc<dyn TableReader> {

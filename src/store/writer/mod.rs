@@ -266,14 +266,14 @@ impl<E: LogEngine> WriterThread<E> {
             self.delay.begin();
             let has_synced = jobs.is_empty() || jobs.iter().any(|queued| queued.job.durable);
             match jobs.is_empty() {
-                true => self.probe(),
+                true => self.unless_failed(E::probe),
                 false => self.commit(jobs),
             }
             self.delay.end(has_synced);
         }
 
         self.sync();
-        self.probe();
+        self.unless_failed(E::prepare_close);
         self.engine.close();
     }
 
@@ -326,9 +326,9 @@ impl<E: LogEngine> WriterThread<E> {
         }
     }
 
-    fn probe(&mut self) {
+    fn unless_failed(&mut self, work: fn(&mut E) -> io::Result<()>) {
         if self.failure.get().is_none() {
-            let result = self.engine.probe();
+            let result = work(&mut self.engine);
             self.record_failure(result);
         }
     }

@@ -18,6 +18,8 @@ use crate::engine::{Keyspace, damaged};
 pub(super) const KEY: &[u8] = &[0];
 
 const FORMAT: u8 = 1;
+/// The same fields, in a store whose journal may have later batches. Releases up to 0.6 refuse it before they write anything.
+const JOURNALED_FORMAT: u8 = 2;
 
 /// For each keyspace number, an exclusive upper bound of its keys.
 pub(super) type KeyspaceEnds = BTreeMap<u8, u64>;
@@ -34,6 +36,9 @@ pub(super) struct CommitRecord {
     /// Stored after the other fields. Releases up to 0.5 ignore it there, and omit it when they write, so it is never stale.
     #[serde(skip)]
     pub last_entry: Option<LastEntry>,
+    /// Whether later batches may be in the journal. It is stored as the format.
+    #[serde(skip)]
+    pub is_journaled: bool,
 }
 
 impl CommitRecord {
@@ -46,7 +51,10 @@ impl CommitRecord {
             return Err(damaged("the commit record has the wrong kind"));
         };
         match bytes.split_first() {
-            Some((&FORMAT, bytes)) => Self::decode(bytes).map_err(damaged),
+            Some((format @ &(FORMAT | JOURNALED_FORMAT), bytes)) => Ok(Self {
+                is_journaled: *format == JOURNALED_FORMAT,
+                ..Self::decode(bytes).map_err(damaged)?
+            }),
             Some((format, _)) => Err(damaged(format_args!(
                 "commit record format {format} is not known to this release"
             ))),
@@ -67,7 +75,11 @@ impl CommitRecord {
     /// # Errors
     /// [`Keyspace::Meta`] holds more than fits into a record.
     pub(crate) fn encode(&self) -> io::Result<(&'static [u8], Vec<u8>)> {
-        let body = postcard::to_extend(&(self, self.last_entry), vec![FORMAT])
+        let format = match self.is_journaled {
+            true => JOURNALED_FORMAT,
+            false => FORMAT,
+        };
+        let body = postcard::to_extend(&(self, self.last_entry), vec![format])
             .map_err(io::Error::other)?;
         if body.len() > MAX_RECORD {
             return Err(io::Error::new(

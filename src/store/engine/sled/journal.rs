@@ -26,7 +26,7 @@ use super::commit_record::CommitRecord;
 use super::integrity::is_linked;
 use crate::engine::{Keyspace, Op, damaged};
 
-/// The key of the salt in [`Keyspace::Meta`]. A store that has one has a journal.
+/// The key of the salt in [`Keyspace::Meta`]. A store that has one uses a journal while it is open.
 pub(crate) const META_JOURNAL: u64 = 102;
 
 const FILE: &str = "journal";
@@ -36,8 +36,8 @@ const TEMP_FILE: &str = "journal.tmp";
 const CAPACITY: usize = 256 << 10;
 const HEADER_LEN: usize = 8;
 
-/// Nothing verifies the file while it is in use, and a defragmentation advances only when sled is written. So even a few
-/// writes lead to a checkpoint after this time.
+/// Nothing verifies the file while it is in use, and a defragmentation advances only while it is empty. So it takes no
+/// batch once its first one has this age.
 const MAX_AGE: Duration = Duration::from_secs(3);
 
 /// The journal file, open for writing.
@@ -58,7 +58,7 @@ enum State {
     Empty,
     /// It has taken all writes since then.
     InUse { since: Instant },
-    /// sled has batches that are not synced, and which a record must not overtake.
+    /// sled may have batches that are not synced, and which a record must not overtake.
     Bypassed,
 }
 
@@ -160,16 +160,21 @@ impl Journal {
 ///
 /// They end at the first invalid record. Only the watermark can tell whether that is damage, or what a crash has left.
 pub(super) fn read(dir: &Path, commit: &CommitRecord) -> io::Result<Vec<Vec<Op>>> {
-    let Some(salt) = commit.meta.get(&META_JOURNAL) else {
+    let salt = commit.meta.get(&META_JOURNAL);
+    let Some(salt) = salt.filter(|_| commit.is_journaled) else {
         return Ok(Vec::new());
     };
 
-    let file = File::open(dir.join(FILE)).map_err(|error| match error.kind() {
-        io::ErrorKind::NotFound => damaged("the journal, which has the end of the log, is gone"),
-        _ => error,
-    })?;
+    let path = dir.join(FILE);
     let mut bytes = Vec::with_capacity(CAPACITY);
-    file.take(CAPACITY as u64).read_to_end(&mut bytes)?;
+    File::open(&path)
+        .and_then(|file| file.take(CAPACITY as u64).read_to_end(&mut bytes))
+        .map_err(|error| match error.kind() {
+            io::ErrorKind::NotFound => {
+                damaged("the journal, which has the end of the log, is gone")
+            }
+            kind => io::Error::new(kind, format!("cannot read {}: {error}", path.display())),
+        })?;
 
     let mut batches = Vec::new();
     let mut rest = &bytes[..];

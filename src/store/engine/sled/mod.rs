@@ -91,7 +91,7 @@ pub struct SledEngine {
     watermark: DurableWatermark,
     /// The commit record of sled's newest batch, but with the number of the journal's newest one.
     commit: CommitRecord,
-    /// `None` until the engine is active, and in a store without one.
+    /// `None` in a store without one, and while the engine starts or stops.
     journal: Option<Journal>,
     journaled: Journaled,
     defragmenter: Defragmenter,
@@ -265,14 +265,17 @@ impl SledEngine {
         self.db.sync()?;
         self.integrity.set_synced_end(self.db.synced_end()?);
 
-        if let Some(journal) = &mut self.journal {
+        // The journal takes no batch before sled's commit record points to it.
+        if let Some(journal) = &mut self.journal
+            && self.commit.is_journaled
+        {
             journal.rewind();
         }
         Ok(())
     }
 
     fn write_to_sled(&mut self, batch: Batch) -> io::Result<()> {
-        let had_journal = self.commit.meta.contains_key(&META_JOURNAL);
+        let had_salt = self.commit.meta.contains_key(&META_JOURNAL);
         if let Some(journal) = &mut self.journal {
             journal.bypass();
         }
@@ -310,10 +313,11 @@ impl SledEngine {
         let (added, removed) = changes.sizes(&db)?;
         self.defragmenter.count(added, removed);
 
-        // The batch that announces a journal may become durable at any time, so the file must exist first.
-        if !had_journal {
+        // The commit record may become durable at any time, so the journal that it points to must exist first.
+        if !had_salt && self.commit.meta.contains_key(&META_JOURNAL) {
             self.journal = Journal::create(&self.dir, &self.commit)?;
         }
+        self.commit.is_journaled = self.journal.is_some();
 
         let _exclusive = layout.as_deref().map(RwLock::write);
         self.commit.batch += 1;
@@ -348,7 +352,7 @@ impl SledEngine {
     }
 
     /// Starts a defragmentation copy if one is due, and switches to one that is ready. Called
-    /// before each batch that bypasses the journal.
+    /// before each batch that bypasses the journal, and while the engine is idle.
     pub fn defragment(&mut self) -> io::Result<()> {
         self.drain_journal()?;
 
@@ -487,10 +491,20 @@ impl LogEngine for SledEngine {
             return Ok(());
         }
 
+        self.defragment()?;
         self.checkpoint()?;
         self.restore_if_deleted()?;
+
         self.watermark.set(self.commit.batch)?;
         self.watermark.sync()
+    }
+
+    fn prepare_close(&mut self) -> io::Result<()> {
+        if self.journal.take().is_some() {
+            self.drain_journal()?;
+            self.write_to_sled(Batch::default())?;
+        }
+        self.probe()
     }
 
     fn reader(&self) -> Arc<dyn TableReader> {
