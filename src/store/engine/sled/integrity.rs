@@ -3,6 +3,7 @@
 //! sled rarely reads its file, and goes on writing to one that is deleted. Without these checks, only the next start
 //! would notice, when the data is no longer in memory.
 
+use std::collections::HashSet;
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -132,7 +133,10 @@ impl Expected {
                 return Err(corrupt(hole));
             }
             if intact.end < self.end_of(slot, intact.start, synced_end) {
-                return Err(corrupt(slot));
+                return Err(damaged(format_args!(
+                    "segment {slot} of the log is corrupt at position {}",
+                    intact.end
+                )));
             }
             end = end.max(intact.end);
         }
@@ -218,8 +222,7 @@ impl LogIntegrity {
         self.was_restored.swap(false, Ordering::Relaxed)
     }
 
-    /// Reads the files from the disk. They are damaged only if that fails twice, because a read can overlap a write.
-    /// Blocks.
+    /// Reads the files from the disk, and remembers whether they are damaged. Blocks.
     ///
     /// # Errors
     /// They cannot be opened for another reason than damage, such as a lack of file descriptors.
@@ -235,8 +238,7 @@ impl LogIntegrity {
                 .is_some_and(|now| Arc::ptr_eq(now, &expected))
         };
 
-        let check = || expected.check(&self.dir, is_current);
-        match check().or_else(|_| check()) {
+        match confirm_failure(|| expected.check(&self.dir, is_current)) {
             Err(error) if is_current() && is_damage(&error) => {
                 tracing::error!(%error, "the log is damaged on this node's disk");
                 expected.is_damaged.store(true, Ordering::Relaxed);
@@ -254,6 +256,23 @@ impl LogIntegrity {
             .as_ref()
             .is_some_and(|one| one.is_damaged.load(Ordering::Relaxed))
     }
+}
+
+/// Fails only if `check` fails twice in the same way.
+///
+/// A read that overlaps sled's reuse of a segment looks like damage, and under load so can the next, in another place.
+/// Real damage stays where it is. If no failure repeats, the next verification decides.
+fn confirm_failure(mut check: impl FnMut() -> io::Result<()>) -> io::Result<()> {
+    const ATTEMPTS: usize = 5;
+
+    let mut seen = HashSet::new();
+    for _ in 0..ATTEMPTS {
+        let Err(error) = check() else { break };
+        if !seen.insert(error.to_string()) {
+            return Err(error);
+        }
+    }
+    Ok(())
 }
 
 fn is_damage(error: &io::Error) -> bool {
@@ -316,6 +335,17 @@ mod tests {
             }
             assert!(!is_damaged(&writer.join().unwrap()));
         }
+    }
+
+    #[test]
+    fn only_a_failure_that_repeats_counts() {
+        let confirm = |failures: &[&str]| {
+            let mut failures = failures.iter();
+            confirm_failure(|| failures.next().map_or(Ok(()), |text| Err(damaged(text))))
+        };
+
+        assert!(confirm(&["segment 1", "segment 2"]).is_ok());
+        assert!(confirm(&["segment 2", "segment 1", "segment 2"]).is_err());
     }
 
     #[test]
