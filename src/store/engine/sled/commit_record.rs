@@ -51,8 +51,9 @@ impl CommitRecord {
             return Err(damaged("the commit record has the wrong kind"));
         };
         match bytes.split_first() {
-            Some((format @ &(FORMAT | JOURNALED_FORMAT), bytes)) => Ok(Self {
-                is_journaled: *format == JOURNALED_FORMAT,
+            Some((&FORMAT, bytes)) => Self::decode(bytes).map_err(damaged),
+            Some((&JOURNALED_FORMAT, bytes)) => Ok(Self {
+                is_journaled: true,
                 ..Self::decode(bytes).map_err(damaged)?
             }),
             Some((format, _)) => Err(damaged(format_args!(
