@@ -3,6 +3,7 @@
 use std::fs;
 use std::io;
 use std::ops::Range;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use hearth_store::engine::{Disk, Keyspace, LogEngine, Op, Order, SledEngine, TableReader};
@@ -172,6 +173,36 @@ fn a_deleted_journal_is_written_again_before_the_next_sync_returns() {
     append(&mut engine, 3..4, 100);
     drop(engine);
     assert_opens_with(dir.path(), 0..4);
+}
+
+#[test]
+fn a_deleted_journal_is_replaced_without_a_copy_of_the_log() {
+    let dir = tempfile::tempdir().unwrap();
+    let sled_inode = || fs::metadata(dir.path().join("db")).unwrap().ino();
+    let mut engine = with_journal(dir.path());
+    append(&mut engine, 0..3, 100);
+
+    let before = sled_inode();
+    fs::remove_file(dir.path().join("journal")).unwrap();
+    append(&mut engine, 3..7, 100);
+    assert_eq!(sled_inode(), before);
+    assert!(!entry_offsets(&fs::read(dir.path().join("journal")).unwrap()).is_empty());
+
+    drop(engine);
+    assert_opens_with(dir.path(), 0..7);
+}
+
+#[test]
+fn a_deleted_log_is_written_again_with_the_values_of_its_journal() {
+    let dir = tempfile::tempdir().unwrap();
+    let log = dir.path().join("log");
+    let mut engine = with_journal(&log);
+    append(&mut engine, 0..3, 100);
+
+    fs::remove_dir_all(&log).unwrap();
+    append(&mut engine, 3..7, 100);
+    drop(engine);
+    assert_opens_with(&log, 0..7);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

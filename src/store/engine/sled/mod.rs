@@ -259,6 +259,15 @@ impl SledEngine {
         Ok(())
     }
 
+    /// Drains the journal, and writes a commit record that does not point to it, without a sync.
+    fn close_journal(&mut self) -> io::Result<()> {
+        if self.journal.take().is_some() {
+            self.drain_journal()?;
+            self.write_to_sled(Batch::default())?;
+        }
+        Ok(())
+    }
+
     /// Makes everything durable in sled, so that the journal can begin again.
     fn checkpoint(&mut self) -> io::Result<()> {
         self.drain_journal()?;
@@ -386,7 +395,11 @@ impl SledEngine {
             Some(journal) => journal.is_linked(&self.dir)?,
             None => true,
         };
-        Ok(has_journal && self.integrity.is_linked()? && self.watermark.is_linked(&self.dir)?)
+        Ok(has_journal && self.has_sled_files()?)
+    }
+
+    fn has_sled_files(&self) -> io::Result<bool> {
+        Ok(self.integrity.is_linked()? && self.watermark.is_linked(&self.dir)?)
     }
 
     /// Writes the files again if they were deleted or replaced. sled can still read the one that it has open.
@@ -395,9 +408,14 @@ impl SledEngine {
             return Ok(());
         }
         tracing::error!("files of the log were deleted or replaced; writing them again");
-        self.drain_journal()?;
 
-        let mut restored = self.restore();
+        // Closing a deleted journal also frees the space that its values need in sled.
+        self.close_journal()?;
+
+        let mut restored = match self.has_sled_files()? {
+            true => self.restore_journal(),
+            false => self.restore(),
+        };
         for _ in 1..RESTORE_ATTEMPTS {
             restored = restored.or_else(|_| {
                 std::thread::sleep(RESTORE_PAUSE);
@@ -430,6 +448,17 @@ impl SledEngine {
             .defragmenter
             .copy_now(&self.db.db()?, self.db.length()?)?;
         self.switch_to(copy)?;
+        self.confirm_restored()
+    }
+
+    /// Unlike [`Self::restore`], it needs no room for a copy of the log.
+    fn restore_journal(&mut self) -> io::Result<()> {
+        self.checkpoint()?;
+        self.journal = Journal::create(&self.dir, &self.commit)?;
+        self.confirm_restored()
+    }
+
+    fn confirm_restored(&self) -> io::Result<()> {
         if !self.has_files()? {
             return Err(io::Error::other("they were deleted once more"));
         }
@@ -500,10 +529,7 @@ impl LogEngine for SledEngine {
     }
 
     fn prepare_close(&mut self) -> io::Result<()> {
-        if self.journal.take().is_some() {
-            self.drain_journal()?;
-            self.write_to_sled(Batch::default())?;
-        }
+        self.close_journal()?;
         self.probe()
     }
 
