@@ -4,6 +4,7 @@ import contextlib
 import json
 import socket
 import time
+from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import urlsplit
 
 import pytest
@@ -79,6 +80,20 @@ def test_an_idle_cluster_that_cannot_commit_is_critical_and_says_so_without_a_qu
         assert [node.api("GET", LIVENESS).status_code for node in nodes] == [200] * 3
     eventually(lambda: notified(receiver, "progress")[-1]["status"] == "resolved", "the end of the incident")
     create_user(witness, "ann")
+
+
+@pytest.mark.timing
+def test_the_probe_answers_in_time_while_reads_wait_for_a_write_that_no_follower_can_sync(cleanup):
+    first, second, third = cluster(cleanup)
+
+    def refused_probe():
+        response = first.api("GET", READINESS)
+        return response.status_code == 503 and [response]
+
+    with ThreadPoolExecutor() as pool, stall(second), stall(third):
+        pool.submit(second.api, "POST", "/system/properties", json={"key": "x", "value": "y"})
+        [response] = eventually(refused_probe, "the readiness probe")
+        assert response.elapsed.total_seconds() < 8, "it has waited for the timeout of a read"
 
 
 @pytest.mark.smoke

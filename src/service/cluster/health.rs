@@ -195,11 +195,18 @@ impl ClusterManager {
             }
             Readiness::Plugins => self.health.started.load(Ordering::Acquire),
             Readiness::Cluster if self.is_left_behind() => false,
-            Readiness::Cluster => match self.backend.read().await {
-                Ok(_) => !self.clustered() || self.backend.cluster.is_up(),
-                Err(_) => false,
-            },
+            Readiness::Cluster => {
+                self.can_read().await && (!self.clustered() || self.backend.cluster.is_up())
+            }
         }
+    }
+
+    /// Waits no longer than a node without a quorum does. A load balancer takes a later answer for a frozen node, and
+    /// closes its connections.
+    async fn can_read(&self) -> bool {
+        let limit = Duration::from_millis(self.backend.config().cluster.fence_after_ms);
+        let read = tokio::time::timeout(limit, self.backend.read()).await;
+        matches!(read, Ok(Ok(_)))
     }
 }
 
