@@ -243,6 +243,15 @@ pub(crate) async fn check_convergence(world: &World) {
         is_right && is_skewed(clock.ahead(local)) != process.wall_clock.is_right()
     };
 
+    // A removal can leave two voters, and nothing tells which of their clocks is wrong.
+    let all = world.net.all();
+    if !all
+        .iter()
+        .all(|server| has_right_majority(world, &server.process))
+    {
+        correct_all(world);
+    }
+
     let until = now() + CONVERGENCE_TIMEOUT;
     while !world
         .net
@@ -255,5 +264,9 @@ pub(crate) async fn check_convergence(world: &World) {
         }
         SimRuntime::sleep(CHECK_INTERVAL).await;
     }
+    correct_all(world);
+}
+
+fn correct_all(world: &World) {
     world.hosts().iter().for_each(|host| host.wall_clock.set(0));
 }
