@@ -62,14 +62,11 @@ pub(crate) async fn record(process: Process) {
     }
 }
 
-/// Steps clocks until this time, and checks the invariants until the simulation ends.
-pub(crate) fn start(world: &World, until: Duration) {
-    drop(SimRuntime::spawn(step_clocks(
-        world.clone(),
-        world.rng.fork(),
-        until,
-    )));
+/// Steps clocks until this time, and checks the invariants until the simulation ends. The result waits for the last step.
+pub(crate) fn start(world: &World, until: Duration) -> impl Future<Output = ()> + use<> {
+    let steps = SimRuntime::spawn(step_clocks(world.clone(), world.rng.fork(), until));
     drop(SimRuntime::spawn(watch(world.clone())));
+    async { steps.await.unwrap() }
 }
 
 /// Leaves the last step of a minority in place, so that [`check_convergence`] sees a wrong clock.

@@ -168,8 +168,9 @@ async fn run(rng: Rng, checker: Checker) {
     let playbook = plan
         .has_maintenance
         .then(|| SimRuntime::spawn(maintenance::run(world.clone(), client.clone())));
-    clocks::start(&world, now() + plan.fault_duration);
+    let clock_steps = clocks::start(&world, now() + plan.fault_duration);
     nemesis::run(world.clone(), now() + plan.fault_duration).await;
+    clock_steps.await;
     if SimRuntime::timeout(RECOVERY_TIMEOUT, removals)
         .await
         .is_err()

@@ -253,6 +253,9 @@ impl World {
     /// Restarts a host with a release that reads formats up to `newest`.
     pub(crate) async fn upgrade(&self, host: usize, newest: u8) {
         self.stop_gracefully(host).await;
+        // Another fault may have started the old release again meanwhile.
+        self.crash(host);
+
         self.with(host, |host| host.newest = newest);
         self.checker.reads_only_1(host, newest == 1);
         self.start(host).await;
