@@ -9,6 +9,9 @@
 //! candidate with a shorter log campaigns almost at once. If the leader was in fact alive, the
 //! election costs a few milliseconds.
 //!
+//! A leader that has lost its quorum may still answer pings, and its heartbeats keep the followers that it reaches from
+//! voting. So a node also suspects a leader that has not renewed its lease for a while.
+//!
 //! The timeouts grow with the measured round trip to the leader, so they stay short on a LAN.
 
 use std::future::Future;
@@ -37,6 +40,9 @@ const TIMEOUT_STEPS: u128 = 6;
 const ROUND_TRIPS_PER_CALL: u32 = 3;
 /// A latency warning is logged after this many consecutive pings above [`MAX_ROUND_TRIP`].
 const SLOW_PINGS: u32 = 8;
+/// A leader is suspected after it has answered this many consecutive pings of a node without a lease. Like
+/// [`TIMEOUT_STEP`], a count does not blame it for a pause of this process.
+const PINGS_WITHOUT_LEASE: u32 = 20;
 /// How long a voter that is asked about the leader waits for its own suspicion before it says no.
 const SUSPICION_TIMEOUT: Duration = Duration::from_millis(200);
 /// How long a voter delays its campaign for each more senior voter.
@@ -76,6 +82,27 @@ impl Latency {
     fn allowance(&self, leader: NodeId) -> Duration {
         let measured = self.last.filter(|(node, _)| *node == leader);
         measured.map_or(MAX_ROUND_TRIP, |(_, round_trip)| round_trip) * ROUND_TRIPS_PER_CALL
+    }
+}
+
+/// Counts the consecutive pings that the leader of one term has answered while this node had no lease.
+#[derive(Default)]
+struct PingsWithoutLease {
+    term: u64,
+    count: u32,
+}
+
+impl PingsWithoutLease {
+    /// Records an answered ping, and returns whether the leader may still have a quorum.
+    fn record(&mut self, term: u64, has_lease: bool) -> bool {
+        let is_continued = term == self.term && !has_lease;
+        self.term = term;
+        self.count = match is_continued {
+            true => self.count.saturating_add(1),
+            false => 0,
+        };
+
+        self.count < PINGS_WITHOUT_LEASE
     }
 }
 
@@ -142,6 +169,7 @@ impl<G: RaftCandidate> FastFailover<G> {
     pub(crate) async fn run(self) {
         let me = self.group.me();
         let mut latency = Latency::default();
+        let mut pings = PingsWithoutLease::default();
 
         loop {
             let is_another_node =
@@ -152,20 +180,25 @@ impl<G: RaftCandidate> FastFailover<G> {
             };
 
             // A learner pings too, because it may be promoted at any time.
-            if self.is_responsive(leader, &mut latency).await {
+            if self.is_responsive(leader, &mut latency).await && self.may_have_quorum(&mut pings) {
                 self.suspicion.set(None);
                 continue;
             }
 
             self.suspicion.set(Some(leader));
             if self.turn(leader).is_some() {
-                self.replace(leader, latency.allowance(leader)).await;
+                let allowance = latency.allowance(leader);
+                self.replace(leader, allowance, &mut pings).await;
             } else {
                 self.group
                     .sleep_until(self.group.now() + PING_INTERVAL)
                     .await;
             }
         }
+    }
+
+    fn may_have_quorum(&self, pings: &mut PingsWithoutLease) -> bool {
+        pings.record(self.group.term(), self.group.has_lease())
     }
 
     /// Pings the leader. A connection can break spuriously, so a connection error is retried once.
@@ -213,10 +246,10 @@ impl<G: RaftCandidate> FastFailover<G> {
         None
     }
 
-    /// Replaces the leader, unless it responds or the leader changes before a quorum agrees.
-    async fn replace(&self, leader: NodeId, allowance: Duration) {
+    /// Replaces the leader, unless it recovers or the leader changes before a quorum agrees.
+    async fn replace(&self, leader: NodeId, allowance: Duration, pings: &mut PingsWithoutLease) {
         let recovered = async {
-            while self.group.ping(leader).await.is_err() {
+            while self.group.ping(leader).await.is_err() || !self.may_have_quorum(pings) {
                 self.group
                     .sleep_until(self.group.now() + PING_INTERVAL)
                     .await;
@@ -233,7 +266,7 @@ impl<G: RaftCandidate> FastFailover<G> {
             () = self.group.wait_for_leader(|current, _| current != Some(leader)) => {}
             () = recovered => {}
             () = agreed => {
-                tracing::warn!(leader, "a majority of the voters cannot reach the leader");
+                tracing::warn!(leader, "a majority of the voters cannot reach the leader, or get no lease from it");
                 self.campaign_in_turn(leader, allowance).await;
             }
         }
