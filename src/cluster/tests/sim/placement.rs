@@ -108,14 +108,20 @@ fn votes(world: &World, host: &Host) -> Option<bool> {
     Some(members.find(|member| Some(member.id) == host.node)?.voter)
 }
 
-/// How many of these members should vote. Plans with zones have three of them, and at least six hosts.
+/// How many of these members should vote. Plans with zones have three of them.
 pub(crate) fn seats(world: &World, members: usize) -> usize {
-    let hosts = world.hosts();
+    let mut hosts = world.hosts();
+    hosts.retain(|host| !host.refused);
     let in_zone = |zone: &Option<String>| hosts.iter().filter(|host| host.zone == *zone).count();
-    let alone = hosts.iter().filter(|host| in_zone(&host.zone) == 1).count();
+    let in_zones_of = |size| {
+        hosts
+            .iter()
+            .filter(|host| in_zone(&host.zone) == size)
+            .count()
+    };
 
-    // Five seats would give the third zone a majority.
-    if alone == 2 {
+    // More seats would make one more zone critical.
+    if in_zones_of(1) == 2 || (members == 4 && in_zones_of(2) == 4) {
         3
     } else {
         members.min(MAX_VOTERS)
