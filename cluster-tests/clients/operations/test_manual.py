@@ -31,7 +31,7 @@ CURL_PAGES = ("README.md", *(f"docs/guides/{name}.md" for name in ("api", "api-k
 # The start of a command, as a regular expression: why it is not run here, and the test in cluster-tests that covers it, if any.
 NOT_RUN = {
     "export HEARTH_ADMIN_PASSWORD|make (run|test|bench|record-callers)|cargo (install|build|test)": ("builds Hearth, or runs its tests or benchmarks", None),
-    r"CFLAGS=\S+ cargo install": ("builds Hearth", None),
+    r"CFLAGS=.+ cargo install": ("builds Hearth", None),
     "make deb|apt install": ("installs on the host", "tests/deploy/package.rs"),
     "install target/": ("installs on the host", None),
     "systemctl|cat /var/lib/hearth/secrets.toml": ("needs systemd", "tests/deploy/service.rs"),

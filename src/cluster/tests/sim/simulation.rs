@@ -110,7 +110,7 @@ fn promises_of_a_few_seeds() {
     simulate_seeds(Scenario::Promises, 0, FEW_SEEDS);
 }
 
-/// In this seed, one of five voters is down, the leader is cut off from another, and then a third is stopped.
+/// In this seed, the leader cannot call two of the other four voters, and then a third is stopped.
 #[test]
 fn a_leader_that_reaches_only_a_minority_is_replaced() {
     simulate_seeds(Scenario::Promises, 23_389, 1);
