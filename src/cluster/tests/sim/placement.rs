@@ -68,7 +68,7 @@ async fn move_the_leader(world: &World, client: &Client, timeouts: Timeouts) -> 
         })
         .await?;
     }
-    let zone = world.rng.pick(&world.hosts()).zone.clone();
+    let zone = world.rng.pick(&admitted(world)).zone.clone();
     let (key, value) = (properties::LEADER_ZONE.into(), zone.clone().unwrap());
     client
         .write(Command::Properties(properties::Command::Set { key, value }))
@@ -108,10 +108,16 @@ fn votes(world: &World, host: &Host) -> Option<bool> {
     Some(members.find(|member| Some(member.id) == host.node)?.voter)
 }
 
-/// How many of these members should vote. Plans with zones have three of them.
-pub(crate) fn seats(world: &World, members: usize) -> usize {
+/// All hosts except those of an old release that the cluster has refused.
+fn admitted(world: &World) -> Vec<Host> {
     let mut hosts = world.hosts();
     hosts.retain(|host| !host.refused);
+    hosts
+}
+
+/// How many of these members should vote. Plans with zones have three of them.
+pub(crate) fn seats(world: &World, members: usize) -> usize {
+    let hosts = admitted(world);
     let in_zone = |zone: &Option<String>| hosts.iter().filter(|host| host.zone == *zone).count();
     let in_zones_of = |size| {
         hosts
@@ -130,7 +136,7 @@ pub(crate) fn seats(world: &World, members: usize) -> usize {
 
 /// Whether no learner's zone has two voters fewer than another zone.
 fn is_spread(world: &World) -> bool {
-    let hosts = world.hosts();
+    let hosts = admitted(world);
     let seats = |of: &Host| {
         let is_seat = |host: &&Host| host.zone == of.zone && votes(world, host) == Some(true);
         hosts.iter().filter(is_seat).count()
