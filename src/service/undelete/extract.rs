@@ -60,6 +60,11 @@ fn is_persistent(room: &Room) -> bool {
     room.settings.persistent && !room.is_locked
 }
 
+pub fn is_excluded_from_sso(state: &State, name: &Localpart) -> bool {
+    let mut excluded = OIDC_EXCLUDED_USERS.get(state).iter();
+    excluded.any(|entry| Localpart::parse(entry).is_ok_and(|one| one == *name))
+}
+
 pub(super) struct BackupState {
     pub state: State,
     pub domain: Domain,
@@ -113,7 +118,12 @@ impl BackupState {
         names: impl Iterator<Item = Name>,
     ) -> BTreeMap<Name, Vec<Arc<Link>>> {
         let mut found: BTreeMap<_, Vec<Arc<Link>>> = names.map(|name| (name, Vec::new())).collect();
-        links::each(&self.state, &self.domain, &mut |mut link| {
+        let users = Vec::from_iter(found.keys().filter_map(|name| match name {
+            Name::User(user) => Some(user.clone()),
+            Name::Group(_) | Name::Room(_) => None,
+        }));
+
+        links::each(&self.state, &self.domain, &users, &mut |mut link| {
             // Replace each name with itself, to learn which of the wanted ones the link has.
             let mut named = BTreeSet::new();
             let replace = &mut |name: Name| {
@@ -145,7 +155,6 @@ impl BackupState {
 
     fn account(&self, name: &Localpart) -> Option<Account> {
         let state = &self.state;
-        let mut excluded = OIDC_EXCLUDED_USERS.get(state).iter();
         Some(Account {
             name: name.clone(),
             user: Arc::clone(state.users.get(name)?),
@@ -163,8 +172,7 @@ impl BackupState {
                 .map(|(key, xml)| (Arc::clone(key), Arc::clone(xml)))
                 .collect(),
             binding: state.identities.of(name).cloned(),
-            is_excluded_from_sso: excluded
-                .any(|entry| Localpart::parse(entry).is_ok_and(|one| one == *name)),
+            is_excluded_from_sso: is_excluded_from_sso(state, name),
         })
     }
 

@@ -10,7 +10,7 @@ use hearth_state::affiliations::{Affiliate, Affiliation};
 use hearth_state::communication_rules::{Party, Rule};
 use hearth_state::pubsub::{self, Host};
 use hearth_state::rosters::{Contact, Subscription};
-use hearth_state::undeletions::{Digest, Link, Name, NodeId};
+use hearth_state::undeletions::{Digest, Link, Name, NodeId, restrictive};
 
 use super::holders::{Deletion, Evidence, Holder, Position};
 use super::planner::Planner;
@@ -141,17 +141,11 @@ impl Comparison<'_> {
             })
         })?;
 
-        // Keep only the directions that both the backup and the tombstone have.
-        let subscription = match (contact.subscription, at_deletion) {
-            (other, Both) | (Both, other) => other,
-            (in_backup, at_deletion) if in_backup == at_deletion => in_backup,
-            _ => None,
-        };
-        Some(Contact {
-            subscription,
-            pre_approved: contact.pre_approved && was_pre_approved,
-            ..contact.clone()
-        })
+        Some(restrictive::remaining_of(
+            contact,
+            at_deletion,
+            was_pre_approved,
+        ))
     }
 
     /// The digest that the tombstone would have for this link. `None` unless it is a ban or a block.

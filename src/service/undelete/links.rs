@@ -1,8 +1,9 @@
-//! Lists all links of a state.
+//! Lists the links of a state.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use hearth_base::jid::{BareJid, Domain};
+use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_state::State;
 use hearth_state::affiliations::Affiliate;
 use hearth_state::rooms::Address;
@@ -10,8 +11,16 @@ use hearth_state::undeletions::{Link, NodeId, RoomId};
 
 type Visit<'v> = &'v mut dyn FnMut(Link);
 
-pub(super) fn each(state: &State, domain: &Domain, visit: Visit) {
-    of_accounts(state, visit);
+/// Of the rosters and privacy lists, it visits only those that belong to one of these users or name one.
+pub(super) fn each(state: &State, domain: &Domain, users: &[Localpart], visit: Visit) {
+    let mut owners = BTreeSet::from_iter(users.iter().cloned());
+    for user in users {
+        let jid = BareJid::new(Some(user), domain);
+        owners.extend(state.rosters.owners_with(&jid));
+        owners.extend(state.blocks.owners_with(&jid).cloned());
+    }
+
+    of_accounts(state, &owners, visit);
     of_groups(state, visit);
     of_rooms(state, visit);
     of_rules(state, visit);
@@ -19,8 +28,8 @@ pub(super) fn each(state: &State, domain: &Domain, visit: Visit) {
     of_bookmarks(state, domain, visit);
 }
 
-fn of_accounts(state: &State, visit: Visit) {
-    for (owner, _) in state.users.after(None) {
+fn of_accounts(state: &State, owners: &BTreeSet<Localpart>, visit: Visit) {
+    for owner in owners.iter().filter(|owner| state.users.contains(owner)) {
         for (jid, contact) in state.rosters.of(owner) {
             visit(Link::Contact {
                 owner: owner.clone(),

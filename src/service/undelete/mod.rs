@@ -43,7 +43,7 @@ use tokio::sync::Mutex;
 use tokio::time::timeout;
 
 pub use self::client::{ClientError, Plan, Selection, Transport};
-pub use self::extract::is_undeletable;
+pub use self::extract::{is_excluded_from_sso, is_undeletable};
 pub use self::from_backup::BackupPlan;
 use self::history::History;
 use self::planner::Planner;

@@ -94,6 +94,11 @@ impl Blocks {
         self.by_owner.get(username)
     }
 
+    /// The users whose lists have an item for this JID.
+    pub fn owners_with<'b>(&'b self, jid: &'b BareJid) -> impl Iterator<Item = &'b Localpart> {
+        self.owners.get(jid)
+    }
+
     /// The users whose lists depend on their rosters.
     pub fn roster_users(&self) -> &OrdSet<Localpart> {
         &self.roster_users

@@ -8,7 +8,7 @@ use hearth_base::jid::BareJid;
 
 use super::{Entry, Group, Groups};
 use crate::affiliations::Affiliation;
-use crate::undeletions::{Access, Digest, Link, Object, Tombstone, Undeletion};
+use crate::undeletions::{Access, Digest, Link, Object, Tombstone, Undeletion, restrictive};
 use crate::{Context, Effect, Output};
 
 impl Groups {
@@ -66,8 +66,7 @@ impl Groups {
         };
 
         let facts = &mut tombstone.access.facts;
-        facts.extend(group.shared.then(|| Digest::sharing(false)));
-        facts.extend(group.sharing.with_everybody.then(|| Digest::sharing(true)));
+        facts.extend(restrictive::sharing_of(group));
         facts.extend(
             group
                 .sharing

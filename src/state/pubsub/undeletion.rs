@@ -7,7 +7,7 @@ use hearth_base::jid::BareJid;
 
 use super::publish::payload_put;
 use super::{Address, Affiliation, Host, Item, MAX_CACHED_PAYLOAD, Node, PubSub};
-use crate::undeletions::{Access, Digest, HostedNode, Link, NodeId, Undeletion};
+use crate::undeletions::{Access, Digest, HostedNode, Link, NodeId, Undeletion, restrictive};
 use crate::{Context, Output};
 
 fn node_digest(cx: &Context, address: &Address) -> Digest {
@@ -24,14 +24,11 @@ impl PubSub {
         let Some(node) = self.get(address) else {
             return;
         };
-        let outcasts = node
-            .affiliations()
-            .filter(|(_, role)| *role == Affiliation::Outcast);
 
         let digest = node_digest(cx, address);
         access
             .facts
-            .extend([digest, digest.node_access(&node.config, outcasts.count())]);
+            .extend([digest, restrictive::access_to(digest, node)]);
         self.record_links(cx, address, None, access);
     }
 

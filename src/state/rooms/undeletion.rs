@@ -49,7 +49,7 @@ impl Rooms {
         };
 
         let item = Digest::room(&id);
-        let mut access = Access::of_settings(item, room.settings.as_ref().clone());
+        let mut access = Access::of_settings(item, &room.settings);
         for (affiliate, affiliation) in room.affiliations.in_order() {
             // A backup knows a deleted group by the name that it had.
             let holder = match affiliate {

@@ -247,6 +247,11 @@ impl Rosters {
         })
     }
 
+    /// The users who have a contact for this JID, or a request from it.
+    pub fn owners_with(&self, jid: &BareJid) -> Vec<Localpart> {
+        self.index.owners_with(jid, usize::MAX)
+    }
+
     pub fn request(&self, owner: &str, contact: &BareJid) -> Option<&Arc<str>> {
         self.by_owner.get(owner)?.requests.get(contact)
     }

@@ -9,6 +9,7 @@ use hearth_base::secrets::Credential;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
+use super::restrictive::{Restriction, granted_by};
 use super::{Change, RoomId};
 use crate::affiliations::{Affiliate, Affiliation};
 use crate::blocks::Peer;
@@ -24,30 +25,6 @@ use crate::{Context, Effect, encoding};
 pub const HAS_IDENTITY: &str = "has an identity";
 /// The setting of an account that is listed in `oidc.excludedUsers`.
 pub const EXCLUDED_FROM_SSO: &str = "excluded from single sign-on";
-
-type Switch = fn(&mut Settings) -> &mut bool;
-
-/// The settings that restrict a room: a name, the field, and its stricter value. Digests of the names are stored.
-pub const RESTRICTIONS: [(&str, Switch, bool); 6] = [
-    ("members-only", |all| &mut all.members_only, true),
-    ("moderated", |all| &mut all.moderated, true),
-    ("unlisted", |all| &mut all.public, false),
-    (
-        "semi-anonymous",
-        |all| &mut all.can_anyone_discover_jid,
-        false,
-    ),
-    (
-        "without registration",
-        |all| &mut all.registration_enabled,
-        false,
-    ),
-    (
-        "without invitations by occupants",
-        |all| &mut all.can_occupants_invite,
-        false,
-    ),
-];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Digest([u8; 8]);
@@ -174,7 +151,7 @@ impl Digest {
         Self::of(&[b"file", &id.0])
     }
 
-    /// One of the [`RESTRICTIONS`], or another switch.
+    /// A [`Restriction`], or another switch.
     pub fn setting(name: &str) -> Self {
         Self::of(&[b"setting", name.as_bytes()])
     }
@@ -208,26 +185,21 @@ impl Access {
         self.facts.is_empty() && self.barriers.is_empty()
     }
 
-    pub(crate) fn of_settings(room: Digest, mut settings: Settings) -> Self {
-        let barriers = Vec::from_iter(room.password(&settings));
-        let active = RESTRICTIONS
-            .iter()
-            .filter(|(_, switch, strict)| *switch(&mut settings) == *strict);
+    pub(crate) fn of_settings(room: Digest, settings: &Settings) -> Self {
+        let restrictions = Restriction::all_of(settings).into_iter();
         Self {
-            facts: active.map(|(name, ..)| Digest::setting(name)).collect(),
-            barriers,
+            facts: restrictions.map(Digest::setting).collect(),
+            barriers: Vec::from_iter(room.password(settings)),
         }
     }
 
-    /// An affiliation includes the lower ones, so that a promotion revokes nothing.
     pub(crate) fn add(&mut self, place: Digest, holder: Digest, affiliation: Affiliation) {
         if affiliation == Affiliation::Outcast {
             return self.barriers.push(place.link(holder, affiliation));
         }
-        let ranks = [Affiliation::Owner, Affiliation::Admin, Affiliation::Member];
-        let included = ranks.into_iter().filter(|rank| *rank >= affiliation);
+        let granted = granted_by(affiliation);
         self.facts
-            .extend(included.map(|rank| place.link(holder, rank)));
+            .extend(granted.map(|rank| place.link(holder, rank)));
     }
 }
 

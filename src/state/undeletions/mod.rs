@@ -15,6 +15,7 @@ mod legacy_formats;
 mod link;
 mod name;
 mod object;
+pub mod restrictive;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -23,7 +24,7 @@ use std::sync::Arc;
 use hearth_base::formats::Since;
 use serde::{Deserialize, Serialize};
 
-pub use self::access::{Access, Digest, EXCLUDED_FROM_SSO, HAS_IDENTITY, RESTRICTIONS, Tombstone};
+pub use self::access::{Access, Digest, EXCLUDED_FROM_SSO, HAS_IDENTITY, Tombstone};
 pub use self::journal::{Change, Journal, JournalEntry};
 pub use self::legacy_formats::{LastDeletion, LastDeletions};
 pub use self::link::{Link, NodeId, RoomId};

@@ -1,0 +1,100 @@
+//! What counts as more restrictive.
+//!
+//! An undeletion must not undo a restriction, and a restore lists those that it undoes. Both ask here, and so do the
+//! tombstones. Their digests are stored, so a change to one of these functions is a rule of a store format.
+
+use crate::affiliations::Affiliation;
+use crate::groups::Group;
+use crate::pubsub::{self, Node};
+use crate::rooms::Settings;
+use crate::rosters::{Contact, Subscription};
+
+use super::Digest;
+
+/// A setting that restricts a room.
+pub struct Restriction {
+    /// Completes "the room is".
+    pub name: &'static str,
+    switch: fn(&mut Settings) -> &mut bool,
+    strict: bool,
+}
+
+pub const RESTRICTIONS: [Restriction; 6] = [
+    Restriction::new("members-only", |all| &mut all.members_only, true),
+    Restriction::new("moderated", |all| &mut all.moderated, true),
+    Restriction::new("unlisted", |all| &mut all.public, false),
+    Restriction::new(
+        "semi-anonymous",
+        |all| &mut all.can_anyone_discover_jid,
+        false,
+    ),
+    Restriction::new(
+        "without registration",
+        |all| &mut all.registration_enabled,
+        false,
+    ),
+    Restriction::new(
+        "without invitations by occupants",
+        |all| &mut all.can_occupants_invite,
+        false,
+    ),
+];
+
+impl Restriction {
+    const fn new(name: &'static str, switch: fn(&mut Settings) -> &mut bool, strict: bool) -> Self {
+        Self {
+            name,
+            switch,
+            strict,
+        }
+    }
+
+    /// Returns whether that has changed the settings.
+    pub fn impose(&self, settings: &mut Settings) -> bool {
+        std::mem::replace((self.switch)(settings), self.strict) != self.strict
+    }
+
+    /// The names of those that a room has.
+    pub fn all_of(settings: &Settings) -> Vec<&'static str> {
+        let mut settings = settings.clone();
+        let active = RESTRICTIONS.iter().filter(|one| !one.impose(&mut settings));
+        active.map(|one| one.name).collect()
+    }
+}
+
+/// What an affiliation grants. It includes the lower ones, so that a promotion revokes nothing.
+pub fn granted_by(affiliation: Affiliation) -> impl Iterator<Item = Affiliation> {
+    let ranks = [Affiliation::Owner, Affiliation::Admin, Affiliation::Member];
+    let is_included =
+        move |rank: &Affiliation| affiliation != Affiliation::Outcast && *rank >= affiliation;
+    ranks.into_iter().filter(is_included)
+}
+
+/// Whether a group is shared at all, and with everybody.
+pub fn sharing_of(group: &Group) -> impl Iterator<Item = Digest> {
+    let shared = group.shared.then(|| Digest::sharing(false));
+    let with_everybody = group.sharing.with_everybody.then(|| Digest::sharing(true));
+    shared.into_iter().chain(with_everybody)
+}
+
+/// Who may use a PubSub node, besides its affiliates. Any change counts as a restriction.
+pub fn access_to(digest: Digest, node: &Node) -> Digest {
+    let affiliations = node.affiliations();
+    let outcasts = affiliations.filter(|(_, role)| *role == pubsub::Affiliation::Outcast);
+    digest.node_access(&node.config, outcasts.count())
+}
+
+/// A roster item with only the directions, and the approval, that it still has later.
+pub fn remaining_of(contact: &Contact, later: Subscription, is_still_approved: bool) -> Contact {
+    let subscription = match (contact.subscription, later) {
+        (other, Subscription::Both) | (Subscription::Both, other) => other,
+        (earlier, later) if earlier == later => earlier,
+        _ => Subscription::None,
+    };
+
+    Contact {
+        subscription,
+        pre_approved: contact.pre_approved && is_still_approved,
+        ..contact.clone()
+    }
+}
