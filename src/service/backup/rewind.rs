@@ -3,9 +3,10 @@
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
+use hearth_base::clock::Timestamp;
 use hearth_raft::{Rewind, RewindCause};
 use hearth_state::nodes::Command as Nodes;
-use hearth_state::{Command, FormatRules, Refusal};
+use hearth_state::{Command, FormatRules, Refusal, jobs};
 use tokio::time::timeout;
 
 use super::BackupManager;
@@ -15,8 +16,8 @@ use crate::{AuditText, Caller, ServiceError};
 const FORMAT_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl BackupManager {
-    /// Writes the log entry after which no id of the lost history is issued. The cluster's only voter calls it before it
-    /// serves anybody. It does nothing the second time.
+    /// Writes the log entry after which no id of the lost history is issued, and stops the jobs of a restored cluster. Its
+    /// only voter calls this before it serves anybody or runs a job. It does nothing the second time.
     ///
     /// # Errors
     /// The log cannot be written.
@@ -26,15 +27,23 @@ impl BackupManager {
         if backend.local().nodes.has_recorded_rewind(cluster) {
             return Ok(());
         }
-        if !self.await_format().await {
+
+        let (via, summary) = describe(rewind);
+        let caller = Caller::new("the operator", Ipv4Addr::LOCALHOST.into(), via);
+        let can_record = self.await_format().await;
+        if rewind.cause == RewindCause::Restore {
+            // Without the record, this runs at every start, and must spare the jobs that have begun since.
+            let until = rewind.survived_until.filter(|_| !can_record);
+            self.stop_jobs(&caller, until).await?;
+        }
+
+        if !can_record {
             tracing::warn!(
                 "the cluster writes an older store format, so new messages can get the ids of lost ones"
             );
             return Ok(());
         }
 
-        let (via, summary) = describe(rewind);
-        let caller = Caller::new("the operator", Ipv4Addr::LOCALHOST.into(), via);
         let record = || {
             let command = Command::Nodes(Nodes::RecordRewind(cluster));
             backend.execute(Request::audited(
@@ -49,6 +58,33 @@ impl BackupManager {
         }
 
         backend.cluster.record_rewind(&summary);
+        Ok(())
+    }
+
+    /// Their remaining lines may hold the very mistake that the restore is meant to undo.
+    async fn stop_jobs(
+        &self,
+        caller: &Caller,
+        begun_until: Option<Timestamp>,
+    ) -> Result<(), ServiceError> {
+        let backend = &self.backend;
+        let state = backend.local();
+
+        for (number, job) in state.jobs.iter() {
+            if job.is_finished() || begun_until.is_some_and(|until| until < job.begun) {
+                continue;
+            }
+
+            let stop = || {
+                let text = AuditText::new(format!("stopped job {number}"));
+                backend.execute(Request::audited(
+                    caller,
+                    text,
+                    Command::Jobs(jobs::Command::Stop(number)),
+                ))
+            };
+            backend.until_quorum::<(), _>(stop).await?;
+        }
         Ok(())
     }
 

@@ -24,7 +24,9 @@ use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
 use super::issuer::Issuer;
-use super::{Collection, Context, Effect, Exceeded, Output, ReadSet, Records, Refusal, Reply};
+use super::{
+    Collection, CollectionId, Context, Effect, Exceeded, Output, ReadSet, Records, Refusal, Reply,
+};
 
 /// The maximum number of lines in a job.
 pub(crate) const MAX_LINES: u64 = 1_000_000;
@@ -108,6 +110,15 @@ enum Record {
     Failure((u64, u64), Arc<Failure>),
     /// Only [`Command::SetExpectedErrors`] creates these, so they do not occur before format 3.
     Expected((u64, u64), Arc<ExpectedError>),
+}
+
+/// The job in a record of a backup, if it is unfinished.
+pub fn unfinished_in(collection: u8, record: &[u8]) -> Option<(u64, Arc<Job>)> {
+    let record = Some(record).filter(|_| collection == CollectionId::Jobs as u8)?;
+    match encoding::decode(record) {
+        Ok(Record::Job(number, job)) if !job.is_finished() => Some((number, job)),
+        _ => None,
+    }
 }
 
 impl Jobs {
