@@ -230,7 +230,7 @@ groups:
           description: "`hearth cluster status` says which. Check the hearth-backup timer or CronJob, or the log of `hearth backup follow`."
 
       - alert: HearthBackupLags
-        # The threshold is that of the health check. A node that is cut off no longer learns of the follower's progress.
+        # A node that is cut off no longer learns of the follower's progress.
         expr: max by (job, follower) (hearth_backup_lag_seconds and on (job, instance) hearth_cluster_in_contact == 1) > 180
         for: 1m
         labels: {severity: warning}
@@ -239,6 +239,14 @@ groups:
           description: >-
             Newer writes are lost if all nodes are. `hearth backup followers` names the target, and the follower's log has the cause.
             If it was stopped on purpose, run `hearth backup retire {{ $labels.follower }}`.
+
+      - alert: HearthBackupFollowerFails
+        expr: max by (job, follower, target) (hearth_backup_follower_failing and on (job, instance) hearth_cluster_in_contact == 1) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The continuous backup to {{ $labels.target }} is failing"
+          description: "`hearth backup followers` shows the error. The archive may lack recent writes, or keep data that has expired."
 
       - alert: HearthTracesDropped
         expr: rate(hearth_trace_spans_dropped_total[15m]) > 0

@@ -1,6 +1,7 @@
 """Loads the plugins of the harness, and defines the fixtures that all subjects share."""
 
 import contextlib
+import os
 import pathlib
 
 import pytest
@@ -14,6 +15,9 @@ from harness.node import Node
 
 
 def pytest_configure(config):
+    # Without a key for S3, a command would ask the metadata service of the machine that runs the tests.
+    os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
+
     for plugin in (order, seeds, tiers, timing):
         config.pluginmanager.register(plugin)
     config.pluginmanager.register(reports.Reports(config))

@@ -1,14 +1,15 @@
-//! What an archive can restore, according to the names of its files.
-//!
-//! A chain is a base and the log segments after it. Segments can overlap, because two followers may have written them.
+//! Lists the histories of an archive, and chooses the chains that can restore a point.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::fmt;
+use std::{fmt, io};
 
 use hearth_base::clock::Timestamp;
 use uuid::Uuid;
 
-use crate::names::{self, Base, Name, Segment, SegmentKind, UploadedFile};
+use crate::names::{self, Base, Folder, History, Name};
+use crate::storage::Listed;
+use crate::timeline::{Period, Timeline};
 use crate::{ArchiveError, Target};
 
 /// The point to restore.
@@ -20,256 +21,191 @@ pub enum Goal {
     Index(u64),
 }
 
-/// A stretch of a cluster's history in which every point can be restored.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Period {
-    pub cluster: Uuid,
-    pub from: Timestamp,
-    pub to: Timestamp,
-    pub first_index: u64,
-    pub last_index: u64,
-    pub bases: usize,
+/// What the operator has chosen among the histories of an archive.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Choice {
+    pub cluster: Option<Uuid>,
+    /// See [`History::number`].
+    pub history: Option<u16>,
 }
 
-impl Period {
-    fn contains(&self, goal: Goal) -> bool {
-        match goal {
-            Goal::Latest => true,
-            Goal::Time(time) => (self.from..=self.to).contains(&time),
-            Goal::Index(index) => (self.first_index..=self.last_index).contains(&index),
-        }
+impl Choice {
+    fn includes(self, history: History) -> bool {
+        self.cluster
+            .is_none_or(|cluster| cluster == history.cluster)
+            && self.history.is_none_or(|number| number == history.number)
     }
 }
 
-impl fmt::Display for Period {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let from = self.from.to_stamp();
-        let to = self.to.to_stamp();
-        let Self {
-            cluster,
-            first_index,
-            last_index,
-            ..
-        } = self;
-        write!(
-            f,
-            "{from} to {to} (log index {first_index} to {last_index} of cluster {cluster})"
+/// A base, as an operator sees it.
+pub struct ListedBase {
+    pub history: History,
+    pub index: u64,
+    pub time: Timestamp,
+    pub is_complete: bool,
+    pub is_encrypted: bool,
+    /// The path within the archive.
+    pub file: String,
+}
+
+#[derive(Default)]
+struct Listing(BTreeMap<History, Vec<Name>>);
+
+impl Listing {
+    fn add(&mut self, file: &Listed) {
+        if let Some((history, name)) = names::parse(&file.key, file.size) {
+            self.0.entry(history).or_default().push(name);
+        }
+    }
+
+    fn has_uploads(&self) -> bool {
+        let mut names = self.0.values().flatten();
+        names.any(|name| matches!(name, Name::Segment(segment) if segment.uploads > 0))
+    }
+
+    fn finish(self) -> Catalog {
+        let timelines = self
+            .0
+            .into_iter()
+            .map(|(history, names)| Timeline::new(history, names));
+
+        // Uploads are stored before their segment, and alone they restore nothing.
+        Catalog(
+            timelines
+                .filter(|timeline| timeline.tip().is_some())
+                .collect(),
         )
     }
 }
 
-/// A base, and the segments that continue it without a hole.
-#[derive(Clone, Debug)]
-pub(crate) struct Chain {
-    pub cluster: Uuid,
-    pub base: Base,
-    pub segments: Vec<Segment>,
-}
-
-impl Chain {
-    pub(crate) fn last_index(&self) -> u64 {
-        self.segments
-            .last()
-            .map_or(self.base.index, |last| last.last)
-    }
-
-    /// Not the highest time, which may come from a clock that was wrong for a moment.
-    pub(crate) fn end_time(&self) -> Timestamp {
-        self.segments
-            .last()
-            .map_or(self.base.time, |last| last.time.max(self.base.time))
-    }
-
-    pub(crate) fn has_writes(&self) -> bool {
-        self.segments
-            .iter()
-            .any(|segment| segment.kind == SegmentKind::Writes)
-    }
-}
-
-/// The files of one cluster id, each list in the order of the log.
+/// Sorted by [`History`].
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Timeline {
-    pub cluster: Uuid,
-    pub bases: Vec<Base>,
-    pub segments: Vec<Segment>,
-    pub files: Vec<UploadedFile>,
-}
-
-impl Timeline {
-    /// Continues past later bases.
-    pub(crate) fn chain(&self, base: &Base) -> Chain {
-        let mut chain = Chain {
-            cluster: self.cluster,
-            base: *base,
-            segments: Vec::new(),
-        };
-
-        for segment in self
-            .segments
-            .iter()
-            .filter(|one| one.kind != SegmentKind::Gap)
-        {
-            if (segment.first..=segment.last).contains(&(chain.last_index() + 1)) {
-                chain.segments.push(*segment);
-            }
-        }
-        chain
-    }
-
-    pub(crate) fn newest_chain(&self) -> Option<Chain> {
-        self.bases.last().map(|base| self.chain(base))
-    }
-
-    /// The highest index that a segment or a gap covers.
-    pub(crate) fn log_end(&self) -> Option<u64> {
-        self.segments.iter().map(|segment| segment.last).max()
-    }
-
-    /// The time of its newest file.
-    pub(crate) fn end_time(&self) -> Option<Timestamp> {
-        let base = self.bases.last().map(|base| base.time);
-        base.max(self.segments.last().map(|segment| segment.time))
-    }
-
-    /// The content that the entry at `index` has uploaded, or else the mark that it was gone.
-    pub(crate) fn file_of(&self, index: u64) -> Option<&UploadedFile> {
-        let at = self.files.partition_point(|file| file.index < index);
-        self.files.get(at).filter(|file| file.index == index)
-    }
-
-    pub(crate) fn periods(&self) -> Vec<Period> {
-        let mut periods: Vec<Period> = Vec::new();
-        for base in &self.bases {
-            if let Some(period) = periods
-                .last_mut()
-                .filter(|last| base.index <= last.last_index)
-            {
-                period.to = period.to.max(base.time);
-                period.bases += 1;
-                continue;
-            }
-
-            let chain = self.chain(base);
-            periods.push(Period {
-                cluster: self.cluster,
-                from: base.time,
-                to: chain.end_time(),
-                first_index: base.index,
-                last_index: chain.last_index(),
-                bases: 1,
-            });
-        }
-        periods
-    }
-}
-
-#[derive(Clone, Debug, Default)]
-pub struct Catalog(BTreeMap<Uuid, Timeline>);
+pub struct Catalog(Vec<Timeline>);
 
 impl Catalog {
     pub(crate) fn list(target: &Target) -> Result<Self, ArchiveError> {
-        let mut catalog = Self::default();
-        let listed = target.storage.list(&mut |file| {
-            if let Some((cluster, name)) = names::parse(&file.key, file.size) {
-                catalog.add(cluster, name);
-            }
+        let mut listing = Listing::default();
+        let listed = target.storage.list(&mut |file| listing.add(&file));
+
+        listed.map_err(|error| cannot_list(target, &error))?;
+        Ok(listing.finish())
+    }
+
+    /// Lists the bases of a history, its other files after an index, and the later histories of its cluster.
+    pub(crate) fn list_after(
+        target: &Target,
+        history: History,
+        index: u64,
+    ) -> Result<Self, ArchiveError> {
+        let list = |listing: &mut Listing, folder, first| {
+            let visit = &mut |file| listing.add(&file);
+            let listed =
+                target
+                    .storage
+                    .list_after(&history.folder(folder), &history.prefix(first), visit);
+            listed.map_err(|error| cannot_list(target, &error))
+        };
+
+        let mut listing = Listing::default();
+        list(&mut listing, Folder::Base, 0)?;
+        list(&mut listing, Folder::Log, index + 1)?;
+        if listing.has_uploads() {
+            list(&mut listing, Folder::Files, index + 1)?;
+        }
+        Ok(listing.finish())
+    }
+
+    pub(crate) fn timelines(&self) -> impl DoubleEndedIterator<Item = &Timeline> + Clone {
+        self.0.iter()
+    }
+
+    /// The history of this cluster that was followed last.
+    pub(crate) fn last_of(&self, cluster: Uuid) -> Option<&Timeline> {
+        self.timelines()
+            .rfind(|timeline| timeline.history.cluster == cluster)
+    }
+
+    /// The one that was followed last comes first. Within a cluster no clock decides that, because it may have gone back too.
+    pub(crate) fn timelines_by_age(&self) -> Vec<&Timeline> {
+        let mut timelines = Vec::from_iter(self.timelines());
+        timelines.sort_by_key(|timeline| {
+            let last = self.last_of(timeline.history.cluster);
+            Reverse((last.map(|last| last.end_time), timeline.history))
         });
-        listed.map_err(|error| ArchiveError::file(target, error))?;
-
-        for timeline in catalog.0.values_mut() {
-            let (mut bases, marks): (Vec<Base>, Vec<Base>) =
-                timeline.bases.iter().partition(|base| base.is_complete);
-            for base in &mut bases {
-                base.is_complete = !marks
-                    .iter()
-                    .any(|mark| (mark.index, mark.time) == (base.index, base.time));
-            }
-
-            timeline.bases = bases;
-            timeline.bases.sort_unstable();
-            timeline.segments.sort_unstable();
-            timeline.files.sort_unstable();
-        }
-        Ok(catalog)
-    }
-
-    fn add(&mut self, cluster: Uuid, name: Name) {
-        let timeline = self.0.entry(cluster).or_default();
-        timeline.cluster = cluster;
-
-        match name {
-            Name::Base(base) => timeline.bases.push(base),
-            Name::Segment(segment) => timeline.segments.push(segment),
-            Name::File(file) => timeline.files.push(file),
-        }
-    }
-
-    pub(crate) fn timelines(&self) -> impl Iterator<Item = &Timeline> {
-        self.0.values()
-    }
-
-    pub(crate) fn timeline(&self, cluster: Uuid) -> Option<&Timeline> {
-        self.0.get(&cluster)
+        timelines
     }
 
     /// The oldest first.
     pub fn periods(&self) -> Vec<Period> {
-        let mut periods: Vec<_> = self.timelines().flat_map(Timeline::periods).collect();
-        periods.sort_by_key(|period| period.from);
-        periods
+        let timelines = self.timelines_by_age().into_iter().rev();
+        timelines.flat_map(Timeline::periods).collect()
     }
 
-    /// The one that was followed last comes first.
-    pub(crate) fn timelines_by_age(&self) -> Vec<&Timeline> {
-        let mut timelines: Vec<_> = self.timelines().collect();
-        timelines.sort_by_key(|timeline| std::cmp::Reverse(timeline.end_time()));
-        timelines
-    }
-
-    /// The chosen cluster, or else the one that was followed last.
-    pub(crate) fn newest_timeline(&self, cluster: Option<Uuid>) -> Result<&Timeline, ArchiveError> {
-        if let Some(cluster) = cluster {
-            let timeline = self.timeline(cluster);
-            return timeline.ok_or_else(|| {
-                self.unreachable(format_args!("the archive has nothing of cluster {cluster}"))
-            });
+    /// The oldest first.
+    pub fn bases(&self) -> Vec<ListedBase> {
+        let mut bases = Vec::new();
+        for timeline in self.timelines_by_age().into_iter().rev() {
+            bases.extend(timeline.bases.iter().map(|base| ListedBase {
+                history: timeline.history,
+                index: base.point.index,
+                time: timeline.time_of(base),
+                is_complete: base.is_complete,
+                is_encrypted: base.recipients.is_some(),
+                file: base.key(timeline.history),
+            }));
         }
+        bases
+    }
 
-        let newest = self.timelines().max_by_key(|timeline| timeline.end_time());
-        let newest = newest.ok_or_else(|| self.unreachable("the archive is empty"))?;
+    /// Of the chosen histories, the one that was followed last.
+    pub(crate) fn newest_timeline(&self, choice: Choice) -> Result<&Timeline, ArchiveError> {
+        let mut chosen = self.timelines_by_age();
+        chosen.retain(|timeline| choice.includes(timeline.history));
+        let Some(newest) = chosen.first() else {
+            return Err(self.unreachable(match (choice.cluster, choice.history) {
+                (None, None) => "the archive is empty".to_owned(),
+                (Some(cluster), None) => format!("the archive has nothing of cluster {cluster}"),
+                (_, Some(number)) => format!("the archive has no such history {number}"),
+            }));
+        };
 
         // A successor begins after its predecessor has ended. Otherwise one of them may be a drill.
-        let began = newest.bases.first().map(|base| base.time);
-        let is_rival = |other: &&Timeline| {
-            other.cluster != newest.cluster && began.is_some() && other.end_time() > began
-        };
-        match self.timelines().find(is_rival) {
-            Some(other) => Err(ArchiveError::Ambiguous(format!(
-                "the clusters {} and {} were followed at the same time",
-                other.cluster, newest.cluster
+        let began = newest.bases.first().map(|base| newest.time_of(base));
+        let rival = chosen
+            .iter()
+            .find(|other| other.history.cluster != newest.history.cluster);
+        match rival.filter(|rival| began.is_some_and(|began| began < rival.end_time)) {
+            Some(rival) => Err(ArchiveError::Ambiguous(format!(
+                "the clusters {} and {} were followed at the same time: {}",
+                rival.history.cluster,
+                newest.history.cluster,
+                join(&[rival.periods(), newest.periods()].concat())
             ))),
             None => Ok(newest),
         }
     }
 
-    /// The chain that reaches the goal with the fewest entries.
-    pub(crate) fn find(&self, goal: Goal, cluster: Option<Uuid>) -> Result<Chain, ArchiveError> {
-        let (asked, is_before_goal): (_, &dyn Fn(&Base) -> bool) = match goal {
-            Goal::Latest => return self.latest_chain(cluster),
-            Goal::Time(time) => (time.to_stamp(), &move |base| base.time <= time),
-            Goal::Index(index) => (format!("log index {index}"), &move |base| {
-                base.index <= index
+    /// The history that has the goal, and the bases from which its log leads there, the newest first. There is at least one.
+    pub(crate) fn find(
+        &self,
+        goal: Goal,
+        choice: Choice,
+    ) -> Result<(&Timeline, Vec<&Base>), ArchiveError> {
+        let (asked, contains_goal): (_, &dyn Fn(&Period) -> bool) = match goal {
+            Goal::Latest => return self.find_latest(choice),
+            Goal::Time(time) => (time.to_stamp(), &move |period| {
+                (period.from..=period.to).contains(&time)
+            }),
+            Goal::Index(index) => (format!("log index {index}"), &move |period| {
+                (period.first_index..=period.last_index).contains(&index)
             }),
         };
 
         let mut periods = self.periods();
-        periods.retain(|period| {
-            period.contains(goal) && cluster.is_none_or(|chosen| chosen == period.cluster)
-        });
+        periods.retain(|period| contains_goal(period) && choice.includes(period.history));
         if periods
             .iter()
-            .any(|period| period.cluster != periods[0].cluster)
+            .any(|period| period.history.cluster != periods[0].history.cluster)
         {
             let periods = join(&periods);
             return Err(ArchiveError::Ambiguous(format!(
@@ -277,34 +213,48 @@ impl Catalog {
             )));
         }
 
-        let timeline = periods
-            .last()
-            .and_then(|period| self.timeline(period.cluster));
-        let chain = timeline.and_then(|timeline| {
-            let base = timeline.bases.iter().rfind(|base| is_before_goal(base))?;
-            Some(timeline.chain(base))
+        let found = periods.last().and_then(|period| {
+            let timeline = self
+                .timelines()
+                .find(|timeline| timeline.history == period.history)?;
+            let precedes_goal = |base: &&Base| match goal {
+                Goal::Index(index) => base.point.index <= index,
+                Goal::Time(time) => {
+                    base.point.index <= period.last_index && timeline.time_of(base) <= time
+                }
+                Goal::Latest => true,
+            };
+            Some((
+                timeline,
+                timeline.furthest(timeline.bases.iter().filter(precedes_goal)),
+            ))
         });
-        chain.ok_or_else(|| self.unreachable(format_args!("{asked} cannot be restored")))
+        found.ok_or_else(|| self.unreachable(format_args!("{asked} cannot be restored")))
     }
 
     /// Fails rather than return an older state than the archive once had.
-    fn latest_chain(&self, cluster: Option<Uuid>) -> Result<Chain, ArchiveError> {
-        let timeline = self.newest_timeline(cluster)?;
-        let Some(chain) = timeline.newest_chain() else {
-            let cluster = timeline.cluster;
+    fn find_latest(&self, choice: Choice) -> Result<(&Timeline, Vec<&Base>), ArchiveError> {
+        let timeline = self.newest_timeline(choice)?;
+        let history = timeline.history;
+        let bases = timeline.furthest(&timeline.bases);
+        let Some(reached) = bases.first().map(|base| timeline.end_of(base).index) else {
+            let option = if history.number == 1 {
+                "--cluster"
+            } else {
+                "--history"
+            };
             return Err(self.unreachable(format_args!(
-                "there is no base backup of cluster {cluster}, which was followed last; choose another with --cluster"
+                "there is no base backup of {history}, which was followed last; choose another with {option}"
             )));
         };
 
-        let reached = chain.last_index();
-        match timeline.log_end() > Some(reached) {
+        match timeline.tip().is_some_and(|tip| tip.index > reached) {
             true => Err(self.unreachable(format_args!(
-                "log entries are missing from {} on, in {}/log, and no later base backup exists; `--to-index {reached}` restores what precedes them",
+                "log entries are missing from {} on, in {}, and no later base backup exists; `--to-index {reached}` restores what precedes them",
                 reached + 1,
-                timeline.cluster
+                history.folder(Folder::Log)
             ))),
-            false => Ok(chain),
+            false => Ok((timeline, bases)),
         }
     }
 
@@ -315,6 +265,10 @@ impl Catalog {
             false => format!("{problem}. The archive covers {}", join(&periods)),
         })
     }
+}
+
+fn cannot_list(target: &Target, error: &io::Error) -> ArchiveError {
+    ArchiveError::Unavailable(format!("{target}: {error}"))
 }
 
 fn join(periods: &[Period]) -> String {

@@ -9,10 +9,14 @@
 //! storage      where an archive is: a directory or an S3 bucket
 //! encryption   age, for the files of an archive and for single backups
 //! names        the layout of an archive
-//! archive      reads and writes its files
-//! catalog      which chains it has, from the names of its files
-//! follower     pulls from a cluster, takes base backups and expires chains
-//! replay       the state and the records at a point of a chain
+//! marker       its id and its version
+//! writer       writes its files
+//! archive      reads them
+//! timeline     the chains of one history, from the names of the files
+//! catalog      all histories, and which of them has a point
+//! follower     pulls from a cluster, checks the archive, takes base backups and expires chains
+//! replay       the state at a point of a chain
+//! restoration  the records at that point, from a base that is intact
 //! spool        holds records on disk meanwhile
 //! undone       what a restore to an earlier point undoes
 //! verify       checks all files and chains
@@ -25,30 +29,39 @@ mod archive;
 mod catalog;
 pub mod encryption;
 mod follower;
+mod marker;
 mod names;
 mod replay;
+mod restoration;
 mod spool;
 mod storage;
 #[cfg(test)]
 mod tests;
+mod timeline;
 mod undelete;
 mod undone;
 mod verify;
+mod writer;
 
 use std::fmt::Display;
 
 pub use archive::Archive;
-pub use catalog::{Catalog, Goal, Period};
+pub use catalog::{Catalog, Choice, Goal, ListedBase};
 pub use follower::{Cluster, Follower, FollowerOptions};
-pub use replay::{Restoration, Shortfall};
+pub use names::History;
+pub use restoration::{Records, Restoration, RestoreOptions};
 pub use storage::Target;
+pub use timeline::Period;
 pub use undelete::Undeletions;
 pub use undone::undone_by;
 pub use verify::{Gap, Verification, verify};
 
 #[derive(Debug, thiserror::Error)]
 pub enum ArchiveError {
-    /// The target cannot be read or written, or a file is missing or corrupt.
+    /// The target does not answer as it should, which says nothing about its files.
+    #[error("{0}")]
+    Unavailable(String),
+    /// A file is missing or corrupt, or cannot be written.
     #[error("{path}: {reason}")]
     File { path: String, reason: String },
     /// The archive cannot restore the point that was asked for.

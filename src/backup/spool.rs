@@ -1,7 +1,7 @@
 //! Table records and file contents in a temporary file, so that memory does not grow with the log.
 
 use std::fs::File;
-use std::io::{self, BufReader, BufWriter, Read, Seek, Write};
+use std::io::{self, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::Path;
 
 use hearth_raft::backup::Record;
@@ -20,6 +20,12 @@ enum Head {
 /// The file has no name, so nothing remains of it after a crash.
 pub(crate) struct Spool {
     file: BufWriter<File>,
+    count: u64,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct Position {
+    offset: u64,
     count: u64,
 }
 
@@ -47,6 +53,19 @@ impl Spool {
         }
         self.count += 1;
         Ok(())
+    }
+
+    pub(crate) fn position(&mut self) -> io::Result<Position> {
+        Ok(Position {
+            offset: self.file.stream_position()?,
+            count: self.count,
+        })
+    }
+
+    /// Forgets the records that were added since.
+    pub(crate) fn truncate(&mut self, position: Position) -> io::Result<()> {
+        self.count = position.count;
+        self.file.seek(SeekFrom::Start(position.offset)).map(drop)
     }
 
     /// All records, in the order in which they were added. Add none afterwards.

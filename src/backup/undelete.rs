@@ -13,10 +13,10 @@ use hearth_state::{Command, Event, State, Table};
 use hearth_store::Keyspace;
 use uuid::Uuid;
 
-use crate::catalog::Chain;
-use crate::replay::{Replay, descends_from, spool_file, table_record};
+use crate::replay::{Replay, descends_from, table_record};
 use crate::spool::Spool;
-use crate::{Archive, ArchiveError, Goal};
+use crate::timeline::Chain;
+use crate::{Archive, ArchiveError, Choice, Goal};
 
 /// A state, and what was deleted right after it.
 struct Moment {
@@ -55,7 +55,11 @@ impl<'a> Undeletions<'a> {
         (cluster, since): (Option<Uuid>, Option<Timestamp>),
         transport: Transport<'a>,
     ) -> Result<Self, ClientError> {
-        let newest = archive.catalog.newest_timeline(cluster).map_err(failed)?;
+        let choice = Choice {
+            cluster,
+            history: None,
+        };
+        let newest = archive.catalog.newest_timeline(choice).map_err(failed)?;
         let mut search = Search::new(selection, since);
         let mut found = Self {
             archive,
@@ -65,14 +69,15 @@ impl<'a> Undeletions<'a> {
 
         // The clusters that it was restored or recovered from have the earlier deletions.
         let timelines = archive.catalog.timelines_by_age().into_iter();
-        for timeline in timelines.skip_while(|timeline| timeline.cluster != newest.cluster) {
+        for timeline in timelines.skip_while(|timeline| timeline.history != newest.history) {
             let mut next_base = u64::MAX;
             for base in timeline.bases.iter().rev() {
                 if !search.is_done() {
                     found.search_chain(&mut search, timeline.chain(base), next_base, transport)?;
-                    search.has_reached_start = since.is_some_and(|since| base.time <= since);
+                    search.has_reached_start =
+                        since.is_some_and(|since| timeline.time_of(base) <= since);
                 }
-                next_base = base.index;
+                next_base = base.point.index;
             }
         }
 
@@ -80,7 +85,7 @@ impl<'a> Undeletions<'a> {
             Some(item) => Err(ClientError::NotInArchive(not_found(
                 &item,
                 since,
-                newest.end_time(),
+                newest.end_time,
             ))),
             None => Ok(found),
         }
@@ -94,7 +99,7 @@ impl<'a> Undeletions<'a> {
         next_base: u64,
         transport: Transport<'a>,
     ) -> Result<(), ClientError> {
-        let ends_period = chain.last_index() < next_base;
+        let ends_period = chain.end().index < next_base;
         let goal = if ends_period {
             Goal::Latest
         } else {
@@ -251,8 +256,8 @@ impl Search {
 }
 
 /// Says what was searched.
-fn not_found(item: &str, since: Option<Timestamp>, end: Option<Timestamp>) -> String {
-    let end = end.unwrap_or_default().to_stamp();
+fn not_found(item: &str, since: Option<Timestamp>, end: Timestamp) -> String {
+    let end = end.to_stamp();
     match since {
         Some(since) => format!(
             "the archive has no deletion of a {item} between {} and its end at {end}; try an earlier --since",
@@ -358,7 +363,7 @@ fn collect_contents(
     source: &mut Source,
     plans: &[Plan],
 ) -> Result<Spool, ArchiveError> {
-    let cluster = source.chain.cluster;
+    let Chain { history, base, .. } = source.chain;
     let payloads: HashSet<u64> = plans.iter().flat_map(Plan::needed_payloads).collect();
     let mut files: BTreeSet<_> = plans.iter().flat_map(Plan::needed_files).collect();
 
@@ -367,8 +372,12 @@ fn collect_contents(
         return Ok(contents);
     }
 
-    let uploaded = source.replay.stored_files(archive, files.clone())?;
-    files.retain(|hash| !uploaded.iter().any(|file| file.hash == *hash));
+    // The files come last, and only the base has those that were not uploaded after it.
+    let mut uploaded = Spool::new(&env::temp_dir()).map_err(ArchiveError::Temporary)?;
+    source
+        .replay
+        .spool_uploads(archive, &mut files, &mut uploaded, |_, damage| Err(damage))?;
+
     let mut add_if_needed = |record: Record| {
         let is_needed = match &record {
             Record::Table {
@@ -388,13 +397,12 @@ fn collect_contents(
     for record in source.payloads.read().map_err(ArchiveError::Temporary)? {
         add_if_needed(record.map_err(ArchiveError::Temporary)?)?;
     }
-    for record in archive.open_base(cluster, &source.chain.base)? {
-        add_if_needed(
-            record.map_err(|error| archive.target.error(&source.chain.base.key(cluster), error))?,
-        )?;
+    for record in archive.open_base(history, &base)? {
+        add_if_needed(record.map_err(|error| archive.read_error(&base.key(history), error))?)?;
     }
-    for file in &uploaded {
-        spool_file(archive, cluster, file, &mut contents)?;
+    for record in uploaded.read().map_err(ArchiveError::Temporary)? {
+        let pushed = record.and_then(|record| contents.push(&record));
+        pushed.map_err(ArchiveError::Temporary)?;
     }
     Ok(contents)
 }

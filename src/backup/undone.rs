@@ -1,22 +1,28 @@
 //! Lists what a restore to an earlier point undoes, and an operator may have to do again: erasures, lockouts and revocations.
 //!
-//! It compares two states instead of reading the entries between them, so it also sees across a gap in the log.
+//! It compares two states instead of reading the entries between them, so it also sees across a gap in the log. What counts as a
+//! restriction is [defined](restrictive) for undeletions too. Only rights and credentials, which those never return, are added here.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
+use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_service::archive::ArchiveIds;
 use hearth_service::properties::API_SECRET;
+use hearth_service::undelete::is_excluded_from_sso;
 use hearth_state::affiliations::{Affiliate, Affiliation};
 use hearth_state::groups::PresumedGroup;
-use hearth_state::undeletions::{Change, Name};
+use hearth_state::pubsub::{self, Host};
+use hearth_state::rosters::Subscription;
+use hearth_state::undeletions::restrictive::{self, Restriction};
+use hearth_state::undeletions::{Change, Digest, Name};
 use hearth_state::users::User;
 use hearth_state::{State, Table};
 
-use crate::catalog::Chain;
-use crate::replay::{Replay, Restoration, descends_from};
-use crate::{Archive, ArchiveError, Goal};
+use crate::replay::{Replay, descends_from};
+use crate::timeline::{Chain, Timeline};
+use crate::{Archive, ArchiveError, Goal, Restoration};
 
 /// How many ids of messages a line has.
 const NAMED_MESSAGES_MAX: usize = 100;
@@ -30,6 +36,7 @@ pub fn undone_by(
     restoration: &Restoration,
 ) -> Result<Vec<String>, ArchiveError> {
     let Replay {
+        history,
         state: restored,
         domain,
         point,
@@ -38,21 +45,24 @@ pub fn undone_by(
     let mut undone = Vec::new();
 
     for timeline in archive.catalog.timelines_by_age().into_iter().rev() {
-        let is_later = |chain: &Chain| match chain.cluster == point.cluster {
-            true => chain.last_index() > point.index,
+        let is_later = |chain: &Chain| match chain.history == *history {
+            true => chain.end().index > point.index,
             false => chain.end_time() > point.time,
         };
         let Some(chain) = timeline.newest_chain().filter(is_later) else {
             continue;
         };
 
-        let latest = Replay::state_at(archive, &chain, Goal::Latest)?.state;
+        let latest = latest_state(archive, timeline, &chain)?;
         if descends_from(&latest, restored) {
             undone.extend(compare(restored, &latest, domain));
         } else if let Some(oldest) = timeline.bases.first() {
             // It has branched off earlier, so what it has never had would look deleted.
-            let first =
-                Replay::state_at(archive, &timeline.chain(oldest), Goal::Index(oldest.index))?;
+            let first = Replay::state_at(
+                archive,
+                &timeline.chain(oldest),
+                Goal::Index(oldest.point.index),
+            )?;
             undone.extend(compare(&first.state, &latest, domain));
         }
     }
@@ -62,11 +72,31 @@ pub fn undone_by(
     Ok(undone)
 }
 
+/// If the base of the newest chain is damaged, an older one may do.
+fn latest_state(
+    archive: &Archive,
+    timeline: &Timeline,
+    newest: &Chain,
+) -> Result<State, ArchiveError> {
+    let replay =
+        |chain: &Chain| Replay::state_at(archive, chain, Goal::Latest).map(|replay| replay.state);
+
+    replay(newest).or_else(
+        |error| match (&error, timeline.furthest(&timeline.bases).get(1)) {
+            (ArchiveError::File { .. }, Some(older)) => {
+                replay(&timeline.chain(older)).map_err(|_| error)
+            }
+            _ => Err(error),
+        },
+    )
+}
+
 pub(crate) fn compare(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
     let mut undone = accounts(restored, latest, domain);
     undone.extend(credentials(restored, latest));
     undone.extend(groups(restored, latest, domain));
     undone.extend(rooms(restored, latest, domain));
+    undone.extend(nodes(restored, latest));
     undone.extend(deletions(restored, latest));
     undone.extend(removed_messages(restored, latest));
     undone
@@ -101,6 +131,11 @@ fn accounts(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
                 let changes =
                     restrictions((restored, name, user), (latest, later_name, later), domain);
                 undone.extend(changes.map(|change| format!("{change} of the account {name}")));
+                undone.extend(contacts(
+                    (restored, name, user),
+                    (latest, later_name, later),
+                    domain,
+                ));
             }
         }
     }
@@ -142,6 +177,18 @@ fn groups(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
             members.filter(|jid| later.role(jid).is_none() && remains(jid, latest, domain));
         undone.extend(removed.map(|jid| format!("the removal of {jid} from the group {name}")));
 
+        let has_audience = |viewers: &Arc<str>| {
+            later.sharing.with_groups.contains(viewers) || !latest.groups.contains(viewers)
+        };
+        let sharing = Vec::from_iter(restrictive::sharing_of(later));
+        let is_shared_as_widely = before.is_none_or(|before| {
+            restrictive::sharing_of(before).all(|fact| sharing.contains(&fact))
+                && before.sharing.with_groups.iter().all(has_audience)
+        });
+        if !is_shared_as_widely {
+            undone.push(format!("the narrower sharing of the group {name}"));
+        }
+
         let group = PresumedGroup::Named(name.clone());
         if latest.rooms.restricts(&group) || latest.communication_rules.restricts(&group) {
             let is_new = |jid: &&BareJid| before.is_none_or(|group| group.role(jid).is_none());
@@ -178,17 +225,63 @@ fn rooms(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
         for (affiliate, affiliation) in before.in_order() {
             let has_left =
                 matches!(affiliate, Affiliate::User(jid) if !remains(jid, latest, domain));
-            if affiliation != Affiliation::Outcast && after.of(affiliate).is_none() && !has_left {
-                let removed = named(affiliate);
-                undone.push(format!("the removal of {removed} from the room {address}"));
+            let Some(granted) = restrictive::granted_by(affiliation)
+                .next()
+                .filter(|_| !has_left)
+            else {
+                continue;
+            };
+
+            let named = named(affiliate);
+            match after.of(affiliate) {
+                None => undone.push(format!("the removal of {named} from the room {address}")),
+                Some(Affiliation::Outcast) => {}
+                Some(now) if restrictive::granted_by(now).any(|rank| rank == granted) => {}
+                Some(_) => undone.push(format!("the demotion of {named} in the room {address}")),
             }
         }
 
-        if later.settings.members_only && !room.settings.members_only {
-            undone.push(format!("the restriction to members of the room {address}"));
-        }
-        if later.settings.password.is_some() && later.settings.password != room.settings.password {
+        let earlier = Restriction::all_of(&room.settings);
+        let imposed = Restriction::all_of(&later.settings)
+            .into_iter()
+            .filter(|name| !earlier.contains(name));
+        undone
+            .extend(imposed.map(|name| format!("the change to \"{name}\" of the room {address}")));
+
+        let password = later.settings.required_password();
+        if password.is_some() && password != room.settings.required_password() {
             undone.push(format!("the new password of the room {address}"));
+        }
+    }
+    undone
+}
+
+fn nodes(restored: &State, latest: &State) -> Vec<String> {
+    let access = |node| restrictive::access_to(Digest::pubsub_service(), node);
+    let mut undone = Vec::new();
+
+    for (address, node) in restored.pubsub.iter() {
+        let Some(later) = latest
+            .pubsub
+            .get(&address)
+            .filter(|later| later.created == node.created)
+        else {
+            continue;
+        };
+
+        let has_lost_grant = node.affiliations().any(|(jid, role)| {
+            role != pubsub::Affiliation::Outcast
+                && !later.affiliations().any(|own| own == (jid, role))
+        });
+        if has_lost_grant || access(later) != access(node) {
+            let host = match &address.host {
+                Host::Account(name) => format!(" of the account {name}"),
+                Host::Service | Host::Room(_) => String::new(),
+            };
+            undone.push(format!(
+                "the change of access to the PubSub node {}{host}",
+                address.node
+            ));
         }
     }
     undone
@@ -252,6 +345,19 @@ fn restrictions(
         device.token_expires_at() > Some(now) && latest.devices.get(later_name, device.id).is_none()
     });
 
+    let binding = restored
+        .identities
+        .of(name)
+        .map(|binding| &binding.identity);
+    let is_unbound = binding.is_some()
+        && binding
+            != latest
+                .identities
+                .of(later_name)
+                .map(|later| &later.identity);
+    let is_excluded =
+        is_excluded_from_sso(latest, later_name) && !is_excluded_from_sso(restored, name);
+
     let changes = [
         (is_locked, "the lockout"),
         (has_new_password, "the new password"),
@@ -265,10 +371,50 @@ fn restrictions(
             "the revocation of an app password or login token",
         ),
         (has_lost_device, "the revocation of a device"),
+        (is_unbound || is_excluded, "the end of single sign-on"),
     ];
     changes
         .into_iter()
         .filter_map(|(has_happened, text)| has_happened.then_some(text))
+}
+
+/// The blocks and the cancelled subscriptions of an account.
+fn contacts(before: Account, after: Account, domain: &Domain) -> Vec<String> {
+    let (restored, name, _) = before;
+    let (latest, later_name, _) = after;
+    let mut undone = Vec::new();
+
+    for (jid, contact) in restored.rosters.of(name) {
+        let later = latest.rosters.contact(later_name, jid);
+        let subscription = later.map_or(Subscription::None, |later| later.subscription);
+        let is_approved = later.is_some_and(|later| later.pre_approved) || subscription.has_from();
+
+        if restrictive::remaining_of(contact, subscription, is_approved) != **contact
+            && remains(jid, latest, domain)
+        {
+            undone.push(format!(
+                "the end of a subscription between the account {name} and {jid}"
+            ));
+        }
+    }
+
+    let denials = |state: &State, name: &Localpart| {
+        let lists = state
+            .blocks
+            .lists(name)
+            .into_iter()
+            .flat_map(|lists| lists.iter());
+        let items = lists.flat_map(|(_, list)| list.items());
+        BTreeSet::from_iter(
+            items
+                .filter(|item| !item.allows)
+                .map(|item| item.peer.clone()),
+        )
+    };
+    if !denials(latest, later_name).is_subset(&denials(restored, name)) {
+        undone.push(format!("a new block by the account {name}"));
+    }
+    undone
 }
 
 fn removed_messages(restored: &State, latest: &State) -> Option<String> {

@@ -1,17 +1,18 @@
 //! Reads every file of an archive, and checks that its chains are whole.
 
-use hearth_base::clock::Timestamp;
-use uuid::Uuid;
+use std::collections::BTreeSet;
 
-use crate::catalog::Timeline;
-use crate::names::{Base, SegmentKind};
-use crate::replay::{Replay, missing_file};
+use hearth_base::clock::Timestamp;
+
+use crate::names::{Base, Folder, History, SegmentKind, UploadedFile};
+use crate::replay::Replay;
+use crate::timeline::Timeline;
 use crate::{Archive, ArchiveError, Goal, Period};
 
 /// A time between two periods, or after the last one, that cannot be restored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Gap {
-    pub cluster: Uuid,
+    pub history: History,
     pub from: Timestamp,
     pub to: Timestamp,
 }
@@ -28,7 +29,7 @@ pub struct Verification {
 /// With `replay`, it also replays each chain, and compares the state with that of the next base.
 ///
 /// # Errors
-/// The archive is encrypted, and there is no key.
+/// The archive is encrypted and there is no key, or the target is unavailable.
 pub fn verify(archive: &Archive, replay: bool) -> Result<Verification, ArchiveError> {
     let mut found = Verification {
         periods: archive.catalog.periods(),
@@ -47,7 +48,7 @@ pub fn verify(archive: &Archive, replay: bool) -> Result<Verification, ArchiveEr
 
         let mut previous = None;
         for base in &timeline.bases {
-            let checksum = found.check_base(archive, timeline.cluster, base)?;
+            let checksum = found.check_base(archive, timeline.history, base)?;
             if let Some(previous) = previous.replace(base).filter(|_| replay) {
                 found.check_replay(
                     archive,
@@ -69,7 +70,7 @@ impl Verification {
     fn note<T>(&mut self, result: Result<T, ArchiveError>) -> Result<Option<T>, ArchiveError> {
         match result {
             Ok(value) => Ok(Some(value)),
-            Err(error @ ArchiveError::Keys(_)) => Err(error),
+            Err(error @ (ArchiveError::Keys(_) | ArchiveError::Unavailable(_))) => Err(error),
             Err(error) => {
                 self.problems.push(error.to_string());
                 Ok(None)
@@ -81,10 +82,14 @@ impl Verification {
         let periods = timeline.periods();
         let next_starts = periods.iter().skip(1).map(|next| next.from);
 
-        for (period, to) in periods.iter().zip(next_starts.chain(timeline.end_time())) {
-            if period.to < to && timeline.log_end() > Some(period.last_index) {
+        for (period, to) in periods.iter().zip(next_starts.chain([timeline.end_time])) {
+            if period.to < to
+                && timeline
+                    .tip()
+                    .is_some_and(|tip| tip.index > period.last_index)
+            {
                 self.gaps.push(Gap {
-                    cluster: timeline.cluster,
+                    history: timeline.history,
                     from: period.to,
                     to,
                 });
@@ -98,41 +103,52 @@ impl Verification {
             return;
         };
 
-        let mut covered = oldest.index;
+        let folder = timeline.history.folder(Folder::Log);
+        let mut covered = oldest.point.index;
         for segment in &timeline.segments {
-            if segment.first > covered + 1 {
-                let cluster = timeline.cluster;
+            if segment.before.index > covered {
                 let first = covered + 1;
-                let last = segment.first - 1;
+                let last = segment.before.index;
                 self.problems.push(format!(
-                    "{cluster}/log: the file with the log entries {first} to {last} is missing"
+                    "{folder}: the file with the log entries {first} to {last} is missing"
                 ));
             }
-            covered = covered.max(segment.last);
+            covered = covered.max(segment.last());
+        }
+
+        // The segments of two followers can cover every entry, and still not continue each other.
+        for period in timeline.periods() {
+            let end = period.last_index;
+            let mut segments = timeline
+                .segments
+                .iter()
+                .filter(|one| one.kind != SegmentKind::Gap);
+            if let Some(stray) = segments.find(|one| one.before.index <= end && end < one.last()) {
+                let key = stray.key(timeline.history);
+                self.problems
+                    .push(format!("{key}: the file before it is missing"));
+            }
         }
     }
 
     fn check_log(&mut self, archive: &Archive, timeline: &Timeline) -> Result<(), ArchiveError> {
-        let cluster = timeline.cluster;
-        let oldest = timeline.bases.first().map_or(0, |base| base.index);
+        let history = timeline.history;
+        let oldest = timeline.bases.first().map_or(0, |base| base.point.index);
 
         let mut segments = timeline.segments.clone();
-        segments.retain(|segment| segment.kind != SegmentKind::Gap && segment.last > oldest);
-        for batch in archive.read_segments(cluster, &segments) {
-            let uploads = self
+        segments.retain(|segment| segment.kind != SegmentKind::Gap && segment.last() > oldest);
+
+        let mut uploads = BTreeSet::new();
+        for batch in archive.read_segments(history, &segments) {
+            let named = self
                 .note(batch)?
-                .map(|batch| batch.uploads)
-                .unwrap_or_default();
-            for (index, hash) in uploads {
-                if index > oldest && timeline.file_of(index).is_none() {
-                    self.problems
-                        .push(missing_file(archive, cluster, index, hash).to_string());
-                }
-            }
+                .into_iter()
+                .flat_map(|batch| batch.uploads);
+            uploads.extend(named.filter(|(index, _)| *index > oldest));
         }
 
-        for file in timeline.files.iter().filter(|file| !file.is_gone) {
-            self.note(archive.copy_file(cluster, file, |_| Ok(())))?;
+        for file in uploads.into_iter().map(UploadedFile::content) {
+            self.note(archive.copy_file(history, &file, |_| Ok(())))?;
         }
         Ok(())
     }
@@ -141,14 +157,14 @@ impl Verification {
     fn check_base(
         &mut self,
         archive: &Archive,
-        cluster: Uuid,
+        history: History,
         base: &Base,
     ) -> Result<Option<[u8; 32]>, ArchiveError> {
-        let key = base.key(cluster);
-        let read = archive.open_base(cluster, base).and_then(|mut records| {
+        let key = base.key(history);
+        let read = archive.open_base(history, base).and_then(|mut records| {
             let read = records.try_for_each(|record| record.map(drop));
             read.map(|()| records)
-                .map_err(|error| archive.target.error(&key, error))
+                .map_err(|error| archive.read_error(&key, error))
         });
         let Some(records) = self.note(read)? else {
             return Ok(None);
@@ -171,8 +187,8 @@ impl Verification {
         next: Option<(&Base, [u8; 32])>,
     ) -> Result<(), ArchiveError> {
         let chain = timeline.chain(base);
-        let next = next.filter(|(next, _)| next.index <= chain.last_index());
-        let goal = next.map_or(Goal::Latest, |(next, _)| Goal::Index(next.index));
+        let next = next.filter(|(next, _)| next.point.index <= chain.end().index);
+        let goal = next.map_or(Goal::Latest, |(next, _)| Goal::Index(next.point.index));
 
         let replayed = Replay::state_at(archive, &chain, goal);
         let is_known = replayed
@@ -185,12 +201,12 @@ impl Verification {
         {
             let reason = format!(
                 "its state differs from the replay of the log since index {}",
-                base.index
+                base.point.index
             );
             self.problems.push(
                 archive
                     .target
-                    .error(&next.key(timeline.cluster), reason)
+                    .error(&next.key(timeline.history), reason)
                     .to_string(),
             );
         }

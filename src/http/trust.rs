@@ -11,11 +11,15 @@ use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig, parse_pem};
 /// # Errors
 /// There are none, or the file cannot be read.
 pub fn certificates(ca: Option<&Path>) -> Result<TlsConfig, String> {
-    let provider = Arc::new(hearth_base::tls::provider());
-    Ok(TlsConfig::builder()
-        .root_certs(RootCerts::new_with_certs(&load(ca)?))
-        .unversioned_rustls_crypto_provider(provider)
-        .build())
+    Ok(with_roots(RootCerts::new_with_certs(&load(ca)?)))
+}
+
+/// Trusts only these certificates.
+pub fn with_roots(roots: RootCerts) -> TlsConfig {
+    TlsConfig::builder()
+        .root_certs(roots)
+        .unversioned_rustls_crypto_provider(Arc::new(hearth_base::tls::provider()))
+        .build()
 }
 
 /// The same certificates, for other protocols.

@@ -158,12 +158,14 @@ impl<R: Replica> RaftNode<R> {
         }
     }
 
-    /// Removes everything from the data directory that has been deleted, erased or replaced so far. The log is purged only
-    /// after `grace`, in which others can still read its end.
+    /// Removes everything from the data directory that has been deleted, erased or replaced so far.
+    ///
+    /// With `grace`, backup followers get that long to read the end of the log, and its last entry stays, because they compare
+    /// it with their archives. So the caller must first write an entry that has nothing to remove.
     ///
     /// # Errors
     /// The disk failed, or the node has stopped.
-    pub async fn compact(&self, grace: Duration) -> io::Result<()> {
+    pub async fn compact(&self, grace: Option<Duration>) -> io::Result<()> {
         let tables = &self.inner.tables;
         let writer = &self.inner.writer;
 
@@ -188,8 +190,12 @@ impl<R: Replica> RaftNode<R> {
 
         // This snapshot flushes the tables.
         let index = self.take_snapshot().await?;
+        let Some(grace) = grace else {
+            return self.purge_log(index).await;
+        };
+
         sleep(grace).await;
-        self.purge_log(index).await
+        self.purge_log(index.saturating_sub(1)).await
     }
 
     /// The directories and files that repairs have set aside, which may still have deleted data.

@@ -366,6 +366,10 @@ since! {
     records_known_networks,
     /// Each node syncs its log in a journal, which older releases do not read.
     has_log_journal,
+    /// The files of a backup archive name the digests of the entries at their ends, and older releases do not read them.
+    links_backup_archives,
+    /// A backup follower's last report counts even if its index is lower, and can have an error.
+    records_follower_errors,
 }
 
 #[cfg(test)]

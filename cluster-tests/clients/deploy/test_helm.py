@@ -259,6 +259,9 @@ def test_the_follower_gets_its_options_and_the_settings_for_s3():
         "AWS_CA_BUNDLE": f"{mount['mountPath']}/ca.crt",
     }
 
+    pod = follower_pod({"serviceAccountName": "role", "continuousBackup": {"enabled": True, "s3": {"url": S3["url"]}}})["spec"]
+    assert (pod["serviceAccountName"], [one["name"] for one in pod["containers"][0]["env"]]) == ("role", ["HEARTH_API_SECRET"])
+
 
 def service_ports(values: dict, name: str) -> list[int]:
     return [port["port"] for port in render(values)["Service", name]["spec"]["ports"]]
@@ -367,7 +370,6 @@ def test_two_releases_in_a_namespace_share_no_name_and_no_pod():
         ({"ingress": {"enabled": True}}, "ingress.hosts is empty"),
         ({"xmppService": {"enabled": True, "nodePorts": {"rest": 30000}}}, "has only the ports xmpp, xmpps, files"),
         ({"metrics": {"prometheusRule": {"enabled": True, "disabled": ["Typo"]}}}, "no alert is named Typo"),
-        ({"continuousBackup": {"enabled": True, "s3": {"url": S3["url"]}}}, "s3.existingSecret is required"),
         ({"continuousBackup": {"enabled": True, "s3": {"existingSecret": "s3"}}}, "unless continuousBackup.s3.url"),
         ({"continuousBackup": {"enabled": True, "s3": S3 | {"url": "backups/chat"}}}, "url"),
         ({"continuousBackup": {"enabled": True, "s3": S3, "persistence": {"existingClaim": "mine"}}}, "choose one target"),

@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import subprocess
 import tempfile
 from collections.abc import Iterable, Iterator, Mapping
@@ -12,6 +13,7 @@ from typing import Self
 from harness.cli import run_cli
 from harness.metrics import metric
 from harness.node import Fault, Node, with_faults
+from harness.servers.mock_s3 import MockS3
 from harness.servers.seaweedfs import BUCKET, SeaweedFs
 from harness.waiting import TIMEOUT, eventually
 
@@ -32,7 +34,7 @@ def backup_key(node: Node, name: str = "archiver") -> str:
 
 def last_index_of(file: pathlib.PurePath) -> int:
     """The last entry that a base or a file of the log contains."""
-    return int(file.name.split("-")[file.parent.name == "log"])
+    return int(re.sub(r"^h\w+-", "", file.name).split("-")[file.parent.name == "log"])
 
 
 class Archive:
@@ -99,7 +101,7 @@ class Archive:
 class S3Archive(Archive):
     """The archive under a prefix of a bucket."""
 
-    def __init__(self, server: SeaweedFs, prefix: str, identity: pathlib.Path | None = None) -> None:
+    def __init__(self, server: SeaweedFs | MockS3, prefix: str, identity: pathlib.Path | None = None) -> None:
         super().__init__(f"s3://{BUCKET}/{prefix}", identity)
         self.server, self.prefix = server, f"{prefix}/"
         self.environment = dict(server.environment)
@@ -125,7 +127,7 @@ class BackupFollower:
 
         inherited = {name: value for name, value in os.environ.items() if not name.startswith(("HEARTH_", "AWS_"))}
         connection = {"HEARTH_URL": ",".join(node.url for node in nodes), "HEARTH_API_SECRET": key}
-        self.environment = with_faults(inherited | connection | archive.environment, faults)
+        self.environment = with_faults(inherited | {"AWS_EC2_METADATA_DISABLED": "true"} | connection | archive.environment, faults)
 
         self._folder = tempfile.TemporaryDirectory(prefix="hearth-follower-")
         self._log_file = log_file or pathlib.Path(self._folder.name) / "log"

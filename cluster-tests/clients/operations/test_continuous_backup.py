@@ -26,10 +26,11 @@ from harness.cluster import leader, start_cluster
 from harness.faults import MIB, Clock, Disk, Operation
 from harness.faults.files import flip
 from harness.metrics import metric, metrics_page
-from harness.node import Node
+from harness.node import Node, jid
 from harness.offline import create_group, groups, read, start_all
 from harness.process import crash
 from harness.rest import create_user
+from harness.servers.mock_s3 import MockS3
 from harness.servers.seaweedfs import SeaweedFs
 from harness.waiting import TIMEOUT, eventually
 from harness.xmpp.client import Raw
@@ -41,7 +42,7 @@ DAY = datetime.timedelta(days=1)
 @pytest.fixture(autouse=True)
 def without_aws_variables(monkeypatch):
     """Those of the developer could point the commands at another server."""
-    for name in [name for name in os.environ if name.startswith("AWS_")]:
+    for name in [name for name in os.environ if name.startswith("AWS_") and name != "AWS_EC2_METADATA_DISABLED"]:
         monkeypatch.delenv(name)
 
 
@@ -185,6 +186,7 @@ def test_a_full_target_is_reported_once_and_delays_only_the_archive(cleanup, tmp
     with disk.fail(Operation.WRITE, errno.ENOSPC) as full:
         create_group(node, "Late")
         eventually(lambda: full.hits >= 3 and lag(node, listed["id"]) >= 1, "retries, and a lag")
+        eventually(lambda: "No space left on device" in cli_output(node, "backup", "followers"), "the error")
     assert follower.log().count("No space left on device") == 1
 
     archive.catch_up(node)
@@ -259,6 +261,9 @@ def test_after_a_gap_a_new_base_follows_and_the_missing_period_is_named(cleanup,
     assert start < missed < end and before["lastIndex"] < index < after["firstIndex"] and report["problems"] == []
     assert gap["from"] in follower.log()
 
+    listed = json.loads(archive.run("backup list", "--json", check=True).stdout)
+    assert (listed["periods"], [base["file"] for base in listed["bases"]]) == ([before, after], list(map(str, archive.files("base/*"))))
+
     for point in (("--to", moment), ("--to-index", index)):
         error = refusal(archive, tmp_path, *point)
         assert all(f"{one['from']} to {one['to']} (log index {one['firstIndex']} to {one['lastIndex']} " in error for one in (before, after))
@@ -266,6 +271,57 @@ def test_after_a_gap_a_new_base_follows_and_the_missing_period_is_named(cleanup,
         assert groups(restored) == {"Before"}
     with archive.restored() as (restored, _):
         assert groups(restored) == {"Before", "During", "Later", "After"}
+
+
+def test_a_return_to_a_disk_snapshot_begins_a_history_and_a_compaction_does_not(cleanup, tmp_path):
+    node, archive = standalone(cleanup), Archive(tmp_path / "archive")
+    follower = cleanup.enter_context(BackupFollower(archive, [node], backup_key(node)))
+    archive.wait_for_bases()
+    eventually(lambda: get(node, "/backup/followers")["followers"], "the follower's report")
+    cli_output(node, "cluster", "compact")
+    node.halt()
+    shutil.copytree(node.data, tmp_path / "snapshot")
+
+    node.resume()
+    create_group(node, "Abandoned")
+    archive.catch_up(node)
+    follower.kill()
+    crash(node)
+    shutil.rmtree(node.data)
+    shutil.copytree(tmp_path / "snapshot", node.data)
+
+    # Only the content of the log can now tell the follower.
+    node.resume()
+    create_group(node, "Real")
+    while applied_index(node) <= archive.last_index():
+        succeeds(node.api("POST", "/system/properties", json={"key": "filler", "value": uuid.uuid4().hex}))
+    follower.start()
+    archive.wait_for_bases(2)
+
+    report = archive.verify("--replay")
+    assert ([period["history"] for period in report["periods"]], report["gaps"], report["problems"]) == ([1, 2], [], [])
+    for options, expected in (((), "Real"), (("--history", 1), "Abandoned")):
+        with archive.restored(*options) as (restored, _):
+            assert groups(restored) == {expected}
+
+
+def test_a_restore_stops_and_lists_the_jobs_that_were_running(cleanup, tmp_path):
+    node, archive = standalone(cleanup), Archive(tmp_path / "archive")
+    create_user(node, "ann")
+    lines = [{"method": "POST", "path": "groups", "body": {"name": f"group-{number}"}} for number in range(600)]
+    lines.append({"method": "DELETE", "path": "users/ann"})
+
+    with BackupFollower(archive, [node], backup_key(node)):
+        archive.wait_for_bases()
+        body = "\n".join(map(json.dumps, lines))
+        job = succeeds(call(node, "POST", "/jobs", data=body, headers={"Content-Type": "application/x-ndjson"})).json()["id"]
+        eventually(lambda: "ann" not in users(node), "the last line")
+        archive.catch_up(node)
+
+    # The id of a job is the index of its first entry. Its upload takes three entries, and its lines about ten.
+    with archive.restored("--to-index", int(job) + 5) as (restored, output):
+        assert f"stopped job {job} of" in output
+        assert (get(restored, f"/jobs/{job}")["state"], users(restored)) == ("stopped", {"ann"})
 
 
 def test_a_new_base_follows_each_day_and_old_chains_expire(cleanup, tmp_path):
@@ -398,8 +454,10 @@ def test_a_restore_to_an_earlier_point_lists_what_it_undoes(mistakes, option):
 
 def test_a_restore_lists_the_restrictions_of_groups_and_rooms(cleanup, tmp_path):
     node, archive = standalone(cleanup), Archive(tmp_path / "archive")
+    create_user(node, "bob")
     for command in ("group create Banned", "group create Denied", "group create Later", "room create lobby --outcast-group=Banned"):
         cli_output(node, *command.split())
+    succeeds(node.api("POST", "/chatrooms/lobby/admins/bob"))
     succeeds(call(node, "POST", "/communication-rules", json={"action": "deny", "from": "group:Denied", "to": "guests"}))
 
     with BackupFollower(archive, [node], backup_key(node)):
@@ -409,7 +467,8 @@ def test_a_restore_lists_the_restrictions_of_groups_and_rooms(cleanup, tmp_path)
 
         for group in ("Banned", "Denied", "Harmless"):
             succeeds(node.api("POST", f"/users/admin/groups/{group}"))
-        succeeds(call(node, "PATCH", "/rooms/lobby", json={"membersOnly": True, "password": "secret", "groupAffiliations": {"Later": "outcast"}}))
+        stricter = {"membersOnly": True, "moderated": True, "password": "secret", "groupAffiliations": {"Later": "outcast"}}
+        succeeds(call(node, "PATCH", "/rooms/lobby", json=stricter | {"affiliations": {jid("bob"): "member"}}))
         archive.catch_up(node)
 
     with archive.restored("--to-index", index) as (_, output):
@@ -418,7 +477,9 @@ def test_a_restore_lists_the_restrictions_of_groups_and_rooms(cleanup, tmp_path)
         "the addition of admin to the banned or restricted group Banned",
         "the addition of admin to the banned or restricted group Denied",
         "the ban of the group Later from the room lobby",
-        "the restriction to members of the room lobby",
+        "the demotion of bob in the room lobby",
+        'the change to "members-only" of the room lobby',
+        'the change to "moderated" of the room lobby',
         "the new password of the room lobby",
     ]
 
@@ -578,6 +639,31 @@ def test_a_recovery_reuses_no_id(cleanup):
     run_cli(survivor, "recover", "--yes", via="data-dir", check=True)
     start_all([survivor])
     assert_no_id_is_reused(survivor, kept, lost, re.search(r"data +until (\S+)", preview)[1])
+
+
+def test_a_strict_s3_server_gets_an_archive_that_is_restored_although_every_fifth_request_fails(cleanup, tmp_path):
+    node, server = standalone(cleanup), MockS3(page_size=2)
+    cleanup.callback(server.stop)
+    archive = S3Archive(server, "chat")
+
+    # Three parts in the base, which is too large to be fetched at once.
+    large = os.urandom(16 * MIB + 1000)
+    url = upload(node, large)
+    faults = itertools.cycle(fault for kind in ("cut", 503, "reset", 429) for fault in (None, None, None, None, kind))
+    server.fault = lambda *_: next(faults)
+
+    with BackupFollower(archive, [node], backup_key(node)):
+        archive.wait_for_bases()
+        create_group(node, "Late")
+        archive.catch_up(node)
+
+    cuts = iter(["cut", "cut"])
+    server.fault = lambda _, key: key.endswith(".backup") and next(cuts, None) or next(faults)
+    with archive.restored() as (restored, output):
+        assert (groups(restored), uploads.https(restored, "GET", url).data == large) == ({"Late"}, True), output
+
+    server.fault = lambda _, key: 403 if key.endswith(".log") else None
+    assert archive.run("backup verify").returncode == 1
 
 
 @pytest.mark.needs("seaweedfs")

@@ -1,4 +1,5 @@
 """Measures continuous backup of a three-node cluster into a directory: its delay, its cost, the replay, and an idle archive.
+It also times a restore from a mock of S3.
 
 `ROUNDS` is the number of pairs of loads with and without a follower. `IDLE` is how many seconds the cluster idles; an idle archive
 gets a file every five minutes, so 900 shows its real growth. `SCALE=0.1` tries the script with a tenth of the load.
@@ -9,24 +10,28 @@ import contextlib
 import itertools
 import os
 import pathlib
+import random
 import shutil
 import statistics
 import subprocess
 import sys
 import tempfile
 import time
+import uuid
 from collections.abc import Iterator
 
-from harness.backups import Archive, BackupFollower, applied_index, backup_key
+from harness.backups import Archive, BackupFollower, S3Archive, applied_index, backup_key
 from harness.chat_api import ready
 from harness.cluster import leader, start_cluster
 from harness.faults import MIB, memory_usage
 from harness.node import SECRET, Node
 from harness.process import cpu_seconds
+from harness.servers.mock_s3 import MockS3
 
 SCALE, ROUNDS, IDLE = float(os.environ.get("SCALE", "1")), int(os.environ.get("ROUNDS", "6")), float(os.environ.get("IDLE", "15"))
 CALLERS, PACED_RATE = 64, 1000 * SCALE
 PACED_SECONDS, ROUND_SECONDS = 15, 3
+REMOTE_FILES, REMOTE_LATENCY = int(4000 * SCALE), 0.025
 POLL_INTERVAL, SAMPLE_INTERVAL = 0.02, 0.1
 
 
@@ -189,6 +194,41 @@ def first_part(archive: Archive, share: int) -> Iterator[Archive]:
         yield part
 
 
+def varint(number: int) -> bytes:
+    return bytes([number]) if number < 128 else bytes([number & 127 | 128]) + varint(number >> 7)
+
+
+def empty_log_file(cluster: str, index: int) -> bytes:
+    """One of Raft's own entries, as a `LogBatch` in a zstd frame with one raw block."""
+    batch = b"HRTHLOG1\x10" + uuid.UUID(cluster).bytes + varint(index - 1) + varint(index) + bytes(7)
+    return b"\x28\xb5\x2f\xfd\x20" + bytes([len(batch)]) + (len(batch) << 3 | 1).to_bytes(3, "little") + batch
+
+
+def measure_remote_restore(cleanup: contextlib.ExitStack) -> None:
+    """A follower would need over an hour for these files, so they are made here. Format 6 spares them the digests."""
+    node, server = Node("[cluster]\nformat = 6").serving(), MockS3()
+    cleanup.callback(node.kill)
+    cleanup.callback(server.stop)
+    archive = S3Archive(server, "bench")
+    with BackupFollower(archive, [node], backup_key(node)):
+        archive.wait_for_bases()
+
+    (base,), last = archive.files("base/*"), archive.last_index()
+    cluster, stamp = base.parts[0], base.stem.split("-")[1]
+    for index in range(last + 1, last + 1 + REMOTE_FILES):
+        server.contents[f"bench/{cluster}/log/{index:020}-{index:020}-{stamp}.idle"] = empty_log_file(cluster, index)
+
+    server.latency = REMOTE_LATENCY
+    for share in (0, 0.1):
+        server.fault = lambda *_, share=share: random.choice([503, 429, "cut", "reset"]) if random.random() < share else None
+        with tempfile.TemporaryDirectory(prefix="hearth-bench-") as folder:
+            start = time.monotonic()
+            output = archive.run("restore", "--data-dir", folder, check=True, timeout=None).stdout
+
+        assert f"log index {last + REMOTE_FILES} " in output, output
+        print(f"Restore of {REMOTE_FILES:,} log files from S3, at {REMOTE_LATENCY * 1000:.0f} ms and {share:.0%} faults: {time.monotonic() - start:.1f} s")
+
+
 def main() -> None:
     sys.stdout.reconfigure(line_buffering=True)
     with contextlib.ExitStack() as cleanup:
@@ -208,6 +248,7 @@ def main() -> None:
             measure_idle(archive)
 
         measure_replay(archive, write_rate, Load.total / archive.last_index())
+        measure_remote_restore(cleanup)
 
 
 if __name__ == "__main__":

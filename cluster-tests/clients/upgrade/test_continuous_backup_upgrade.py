@@ -11,7 +11,7 @@ from harness.cli import cli_output
 from harness.cluster import start_cluster
 from harness.contents.run import KEEPING, Contents
 from harness.formats import NEWEST_FORMAT, RELEASED_FORMAT
-from harness.node import OLD
+from harness.node import OLD, Node
 from harness.offline import create_group, groups
 from harness.waiting import eventually
 
@@ -29,7 +29,6 @@ def test_a_log_that_spans_the_upgrade_is_replayed(cleanup, tmp_path):
         cleanup.callback(node.kill)
     eventually(lambda: get(nodes[0], "/cluster")["format"] == RELEASED_FORMAT, "the released format")
 
-    # The follower has to wait for an upgraded node, which is the last that it tries.
     archive = Archive(tmp_path / "archive")
     cleanup.enter_context(BackupFollower(archive, nodes, backup_key(nodes[0])))
     upgrade(nodes[2])
@@ -62,3 +61,33 @@ def test_a_log_that_spans_the_upgrade_is_replayed(cleanup, tmp_path):
     archive.add_base(tmp_path / "backup", summary)
     report = archive.verify("--replay")
     assert ([period["bases"] for period in report["periods"]], report["gaps"], report["problems"]) == ([2], [], [])
+
+
+@pytest.mark.needs("release")
+def test_both_releases_continue_and_restore_each_others_archive_until_the_switch(cleanup, tmp_path, monkeypatch):
+    node, archive = Node(binary=OLD).serving(), Archive(tmp_path / "archive")
+    cleanup.callback(node.kill)
+    key, new = backup_key(node), os.environ["HEARTH_BIN"]
+
+    def follow(binary: str, group: str) -> None:
+        monkeypatch.setenv("HEARTH_BIN", binary)
+        with BackupFollower(archive, [node], key):
+            archive.wait_for_bases()
+            create_group(node, group)
+            archive.catch_up(node)
+
+    for binary, group in ((OLD, "First"), (new, "Second"), (OLD, "Third")):
+        follow(binary, group)
+    report = archive.verify("--replay")
+    assert ([period["bases"] for period in report["periods"]], report["gaps"], report["problems"]) == ([1], [], [])
+
+    monkeypatch.setenv("HEARTH_BIN", new)
+    upgrade(node)
+    follow(new, "Fourth")
+    assert len(get(node, "/backup/followers")["followers"]) == len(archive.files("base/*")) == 1
+    with archive.restored() as (restored, _):
+        assert groups(restored) == {"First", "Second", "Third", "Fourth"}
+
+    # It would otherwise restore the state before the switch as the latest.
+    monkeypatch.setenv("HEARTH_BIN", OLD)
+    assert "a newer release" in archive.run("restore", "--data-dir", tmp_path / "old").stderr

@@ -11,11 +11,15 @@ const FOLLOWERS: &str = "/backup/followers";
 
 /// Reports that the archive has everything so far.
 fn report(node: &TestNode) {
+    node.api()
+        .put(&format!("{FOLLOWERS}/a1"), position(node))
+        .ok();
+}
+
+fn position(node: &TestNode) -> Value {
     let bytes = node.api().get("/backup").body;
     let backup = BackupReader::open(&bytes[..]).unwrap().header().clone();
-    let position =
-        json!({ "cluster": backup.cluster, "target": "s3://vault", "archivedIndex": backup.index });
-    node.api().put(&format!("{FOLLOWERS}/a1"), position).ok();
+    json!({ "cluster": backup.cluster, "target": "s3://vault", "archivedIndex": backup.index })
 }
 
 fn listed(node: &TestNode) -> Value {
@@ -59,5 +63,33 @@ fn a_follower_that_has_stopped_is_a_finding_until_the_console_retires_it() {
     assert!(admin.page("backup").contains("s3://vault"));
     admin.submit("backup", "retire", &[("follower", "a1")]);
     assert_eq!(listed(&node), json!([]));
+    assert!(!is_a_finding(&node));
+}
+
+#[test]
+fn a_lower_index_raises_the_lag_and_an_error_that_lasts_is_a_finding() {
+    let clock = Clock::exclusive();
+    let node = TestNode::start();
+    let mut earlier = position(&node);
+    earlier["error"] = json!("the bucket is <full>");
+    node.online();
+    report(&node);
+
+    for is_lasting in [false, true] {
+        clock.advance(Duration::from_secs(65));
+        node.api()
+            .put(&format!("{FOLLOWERS}/a1"), earlier.clone())
+            .ok();
+        assert_eq!(is_a_finding(&node), is_lasting);
+    }
+    assert!(listed(&node)[0]["lagSeconds"].as_u64() >= Some(130));
+    assert_eq!(listed(&node)[0]["error"], earlier["error"]);
+    assert!(
+        node.console()
+            .page("backup")
+            .contains("the bucket is &lt;full&gt;")
+    );
+
+    report(&node);
     assert!(!is_a_finding(&node));
 }

@@ -22,6 +22,7 @@ const RULES_ON_OTHER_METRICS: &[(&str, Result<Check, &str>)] = &[
     ),
     ("HearthFewFileDescriptors", Ok(Check::Listeners)),
     ("HearthBackupLags", Ok(Check::Backup)),
+    ("HearthBackupFollowerFails", Ok(Check::Backup)),
     (
         "HearthTracesDropped",
         Err("it is a fault of the monitoring system, and affects no user"),

@@ -68,6 +68,7 @@ tests:
       - {series: 'hearth_last_backup_time_seconds{instance="a"}', values: -200000x120}
       - {series: 'hearth_last_backup_time_seconds{instance="b"}', values: -200000x120}
       - {series: 'hearth_backup_lag_seconds{instance="a", follower="f"}', values: 0+60x120}
+      - {series: 'hearth_backup_follower_failing{instance="a", follower="f", target="s3://b"}', values: 1x120}
       - {series: 'hearth_webhook_delay_seconds{instance="a", webhook="7"}', values: 0+60x120}
       - {series: 'hearth_health_finding_severity{instance="a", check="members"}', values: 3x120}
       - {series: 'hearth_health_finding_severity{instance="a", check="clock"}', values: 1x120}
@@ -108,6 +109,7 @@ tests:
           - {labels: '{alertname="HearthFewFileDescriptors", instance="a"}', value: 1}
           - {labels: '{alertname="HearthBackupOld"}', value: 1}
           - {labels: '{alertname="HearthBackupLags"}', value: 1}
+          - {labels: '{alertname="HearthBackupFollowerFails"}', value: 1}
           - {labels: '{alertname="HearthWebhookFails"}', value: 1}
           - {labels: '{alertname="HearthFederationDelayed"}', value: 1}
           - {labels: '{alertname="HearthPushFailing"}', value: 1}

@@ -192,7 +192,8 @@ continuousBackup:
   s3:
     # s3://BUCKET/PREFIX. Default: the archive is on the volume below.
     url: ""
-    # A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and optionally AWS_SESSION_TOKEN. Required with a url.
+    # A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and optionally AWS_SESSION_TOKEN.
+    # Default: the role of serviceAccountName, or of the host.
     existingSecret: ""
     # Default: us-east-1.
     region: ""

@@ -1,85 +1,282 @@
-//! Finds the position at which a follower continues: at its start, and whenever the cluster or the archive has changed.
+//! Finds the point at which a follower continues: at its start, and whenever the cluster or the archive has changed.
 
-use std::io::ErrorKind;
-use std::time::Instant;
+use std::sync::Arc;
 
-use hearth_base::clock::Timestamp;
-use hearth_raft::backup::LogBatch;
-use hearth_service::backup::followers::REPORT_INTERVAL;
-use hearth_state::nodes::FollowerReport;
-use uuid::Uuid;
+use hearth_raft::backup::{BackupHeader, LogBatch};
 
-use super::{Follower, IDLE_FLUSH_INTERVAL, Position};
-use crate::archive::read_id;
-use crate::names::{Segment, SegmentKind};
-use crate::{BoxError, Catalog};
+use super::Follower;
+use super::base::DURING_ELECTION;
+use super::check::CheckedChain;
+use super::cursor::{Cursor, allows_links, read_log};
+use super::status::Activity;
+use crate::marker::Marker;
+use crate::names::{History, Point, Segment, SegmentKind};
+use crate::timeline::Timeline;
+use crate::{Archive, ArchiveError, BoxError, Catalog};
 
-const ID_CHARS: usize = 12;
+/// What the cluster has at a point of the archive.
+pub(super) enum Comparison {
+    /// The same entry. This point has its digest if that could be compared.
+    Same(Point),
+    Differs,
+    Purged,
+}
+
+/// Why a chain has to begin with a base.
+enum Break<'t> {
+    /// The archive has nothing of this cluster.
+    NewCluster,
+    /// The cluster has purged the entries after this point.
+    Gap(&'t Timeline, Point),
+    /// The cluster's disks have returned to a snapshot.
+    Rollback,
+}
 
 impl Follower {
-    /// Finds out where the archive ends, and marks a gap if the cluster has purged what follows.
-    pub(super) fn resume(&self) -> Result<Position, BoxError> {
+    /// `None` while it waits to begin a chain.
+    pub(super) fn resume(&mut self) -> Result<Option<Cursor>, BoxError> {
         let end = self.cluster.read_log(None)?.ok_or("the node has no log")?;
-        let archive_id = self.open_archive(end.cluster)?;
+        let target = &self.writer.target;
+        let stored_marker = Marker::read(target)?;
+        let mut marker = Marker::expected(
+            stored_marker.as_ref(),
+            target,
+            &self.status.label,
+            end.cluster,
+        )?;
+        self.status.identify(end.cluster, &marker.id);
 
-        let catalog = Catalog::list(&self.writer.target)?;
-        if let Err(refusal) = self.check_fits(&catalog, &end) {
-            // The cluster then warns its operators that it has no backup.
-            let report = FollowerReport {
-                id: archive_id,
-                target: self.label.clone(),
-                archived: None,
-            };
-            self.cluster.report(end.cluster, &report)?;
-            return Err(refusal.into());
+        let catalog = Arc::new(Catalog::list(target)?);
+        self.check_fits(&catalog, &end)
+            .inspect_err(|_| self.status.set_archived(None))?;
+        let timeline = catalog.last_of(end.cluster);
+        let history = timeline.map_or(History::first(end.cluster), |timeline| timeline.history);
+
+        // Before the first write, because the target may be full.
+        self.start_expiry(Arc::clone(&catalog), history, end.time);
+        self.checks.restart(None);
+        self.status.clear(Activity::Listing);
+
+        if catalog
+            .timelines()
+            .filter_map(Timeline::tip)
+            .any(Point::is_linked)
+        {
+            marker = marker.with_links();
+        }
+        if stored_marker.as_ref() != Some(&marker) {
+            self.writer.write_marker(&marker)?;
         }
 
-        let timeline = catalog.timeline(end.cluster).cloned().unwrap_or_default();
-        let stored = timeline
-            .log_end()
-            .or(timeline.bases.first().map(|base| base.index));
+        let Some((timeline, tip)) = timeline.and_then(|timeline| Some((timeline, timeline.tip()?)))
+        else {
+            return Ok(self.begin_chain(history, marker, &Break::NewCluster));
+        };
 
-        let mut after = stored.unwrap_or(end.last);
-        if self.cluster.read_log(Some((end.cluster, after)))?.is_none() {
-            self.mark_gap(after, timeline.end_time(), &end)?;
-            after = end.last;
-        } else {
-            let cluster = end.cluster;
-            let target = &self.writer.target;
-            self.cluster.say(&format!(
-                "following cluster {cluster} from log index {after} to {target}, as {archive_id}"
-            ));
+        match self.compare(timeline, tip)? {
+            Comparison::Same(fetched) => self
+                .continue_log(timeline, marker, [tip, fetched], &end)
+                .map(Some),
+            Comparison::Purged => Ok(self.begin_chain(history, marker, &Break::Gap(timeline, tip))),
+            Comparison::Differs => {
+                let number = history
+                    .number
+                    .checked_add(1)
+                    .ok_or("the archive has too many histories")?;
+                Ok(self.begin_chain(History { number, ..history }, marker, &Break::Rollback))
+            }
+        }
+    }
+
+    /// Continues where the chain ends, which stores again what the archive has lost. If the cluster no longer has that, it
+    /// continues at the `tip`, and a new base has to follow.
+    fn continue_log(
+        &mut self,
+        timeline: &Timeline,
+        marker: Marker,
+        tip: [Point; 2],
+        end: &LogBatch,
+    ) -> Result<Cursor, BoxError> {
+        let mut chain = CheckedChain::find(timeline, self.writer.recipients_digest());
+        let mut start = tip;
+        if let Some(broken) = chain.filter(|chain| chain.end.index < tip[0].index) {
+            match self.compare(timeline, broken.end)? {
+                Comparison::Same(fetched) => start = [broken.end, fetched],
+                Comparison::Differs | Comparison::Purged => chain = None,
+            }
         }
 
-        let now = Instant::now();
-        Ok(Position {
-            archive_id,
-            pending: LogBatch::empty(end.cluster, after, end.time),
-            base: self
-                .writer
-                .chain_to_continue(&timeline, after)
-                .map(|chain| chain.base),
-            owns_upkeep: false,
-            upkeep_due: now,
-            flush_due: now + IDLE_FLUSH_INTERVAL,
-            report_due: now,
-            probe_due: now + REPORT_INTERVAL,
+        let history = timeline.history;
+        let mut cursor = Cursor::new(self, (history, marker), start, end.time);
+        self.status.set_archived(chain.map(|chain| chain.end.index));
+        self.checks.restart(chain);
+        self.bases.is_wanted = true;
+        if let Some(CheckedChain { base, .. }) = chain {
+            self.plan_base(timeline, &base, end.time);
+            cursor.uploads.add(timeline.gone_after(base.point.index));
+        }
+
+        self.announce(&cursor);
+        Ok(cursor)
+    }
+
+    fn announce(&self, cursor: &Cursor) {
+        self.cluster.say(&format!(
+            "following {} from log index {} to {}, as {}",
+            cursor.history, cursor.stored.index, self.writer.target, cursor.marker.id
+        ));
+    }
+
+    /// Compares a point of the archive with the cluster's log.
+    pub(super) fn compare(
+        &self,
+        timeline: &Timeline,
+        point: Point,
+    ) -> Result<Comparison, BoxError> {
+        let read = |after| read_log(&*self.cluster, timeline.history.cluster, after);
+        let stored = match point.is_linked() {
+            true => Some(point),
+            false => self.last_entry_before(timeline, point)?,
+        };
+
+        // Without the content, only the index is left to compare.
+        let batch = read(stored.map_or(point.index, |entry| entry.index.saturating_sub(1)))?;
+        let Some(batch) = batch else {
+            let end = self.cluster.read_log(None)?.ok_or("the node has no log")?;
+            return Ok(match end.last < point.index {
+                true => Comparison::Differs,
+                false => Comparison::Purged,
+            });
+        };
+
+        Ok(match stored {
+            Some(stored) if batch.entries.first().map(Point::of) != Some(stored) => {
+                Comparison::Differs
+            }
+            Some(stored) if stored.index == point.index => Comparison::Same(stored),
+            _ => Comparison::Same(point),
         })
+    }
+
+    /// The last proposal of the segment that ends at a point without a digest. `None` if that cannot be read.
+    fn last_entry_before(
+        &self,
+        timeline: &Timeline,
+        point: Point,
+    ) -> Result<Option<Point>, ArchiveError> {
+        let mut segments = timeline.segments.iter();
+        let segment = segments.rfind(|one| one.end == point && one.kind != SegmentKind::Gap);
+        let archive = Archive::unlisted(self.writer.target.clone());
+
+        match archive
+            .read_segments(timeline.history, segment.map_or(&[], std::slice::from_ref))
+            .next()
+        {
+            Some(Ok(batch)) => Ok(batch.entries.last().map(Point::of)),
+            Some(Err(error @ ArchiveError::Unavailable(_))) => Err(error),
+            _ => Ok(None),
+        }
+    }
+
+    /// Takes a base, and follows the log from there.
+    fn begin_chain(&mut self, history: History, marker: Marker, cause: &Break) -> Option<Cursor> {
+        self.status.set_archived(None);
+        if !self.bases.may_begin() {
+            return None;
+        }
+
+        let cursor = self.begin_base(history, |follower, header| {
+            let cursor = follower.cursor_at(history, marker, header, cause)?;
+            Ok((cursor.stored, cursor))
+        })?;
+        self.announce(&cursor);
+        Some(cursor)
+    }
+
+    fn cursor_at(
+        &self,
+        history: History,
+        marker: Marker,
+        base: &BackupHeader,
+        cause: &Break,
+    ) -> Result<Cursor, BoxError> {
+        let before = base.index.saturating_sub(1);
+        let batch = read_log(&*self.cluster, history.cluster, before)?;
+        let entry = batch.and_then(|batch| batch.entries.first().map(Point::of));
+        let entry = entry
+            .filter(|entry| entry.index == base.index)
+            .ok_or(DURING_ELECTION)?;
+
+        let is_linked = allows_links(base.format);
+        if !is_linked && history.number > 1 {
+            return Err(format!(
+                "the archive has log entries of cluster {} that the cluster lacks, as after a return to disk snapshots; \
+                 until the cluster has store format 7, follow it to a new target",
+                history.cluster
+            )
+            .into());
+        }
+
+        let start = if is_linked {
+            entry
+        } else {
+            Point::unlinked(entry.index)
+        };
+        let mut cursor = Cursor::new(self, (history, marker), [start, entry], base.time);
+        if is_linked {
+            cursor.allow_links()?;
+        }
+
+        // The mark makes a restore fail until the base is stored, rather than return the earlier state as the latest.
+        let (before, notice) = match cause {
+            Break::NewCluster => return Ok(cursor),
+            Break::Gap(timeline, stored) => (
+                *stored,
+                format!(
+                    "gap: the cluster has purged log entries that the archive lacks, so the period from {} to {} is missing \
+                 (log index {} to {}); taking a new base backup",
+                    timeline.end_time.to_stamp(),
+                    base.time.to_stamp(),
+                    stored.index + 1,
+                    base.index
+                ),
+            ),
+            Break::Rollback => (
+                Point::unlinked(before),
+                format!(
+                    "the archive has log entries that the cluster lacks, as after a return to disk snapshots; \
+                 taking a new base backup, which begins history {}",
+                    history.number
+                ),
+            ),
+        };
+        let gap = Segment {
+            before,
+            end: start,
+            time: base.time,
+            kind: SegmentKind::Gap,
+            uploads: 0,
+            size: 0,
+        };
+        self.writer.write_empty(&gap.key(history))?;
+
+        self.cluster.say(&notice);
+        Ok(cursor)
     }
 
     /// Refuses to add what would harm the archive.
     fn check_fits(&self, catalog: &Catalog, end: &LogBatch) -> Result<(), String> {
         let target = &self.writer.target;
-        let bases = catalog
-            .timelines()
-            .flat_map(|timeline| timeline.bases.iter().map(|base| (timeline.cluster, base)));
-        let Some((newest_cluster, newest)) = bases.max_by_key(|(_, base)| base.time) else {
+        let mut timelines = catalog.timelines_by_age().into_iter();
+        let newest =
+            timelines.find_map(|timeline| Some((timeline.history.cluster, timeline.bases.last()?)));
+        let Some((newest_cluster, newest)) = newest else {
             return Ok(());
         };
 
         // Nodes that have lost their disks can form an empty cluster, which must not replace and then expire the real one.
         let mut lineage = end.predecessors.iter().chain([&end.cluster]);
-        if !lineage.any(|cluster| catalog.timeline(*cluster).is_some()) {
+        if !lineage.any(|cluster| catalog.last_of(*cluster).is_some()) {
             return Err(format!(
                 "{target} has the backups of cluster {newest_cluster}, but the nodes belong to the unrelated cluster {}; \
                  if they have lost their data, restore it from this archive, and otherwise use another target",
@@ -93,66 +290,5 @@ impl Follower {
             )),
             false => Ok(()),
         }
-    }
-
-    /// Whether the target still has the files from which a restore starts. A volume may have been unmounted.
-    pub(super) fn is_intact(&self, position: &Position) -> Result<bool, BoxError> {
-        let target = &self.writer.target;
-        let base = position
-            .base
-            .map(|base| target.storage.open(&base.key(position.pending.cluster)));
-        let lacks_base = matches!(base, Some(Err(error)) if error.kind() == ErrorKind::NotFound);
-
-        Ok(!lacks_base && read_id(target)?.is_some())
-    }
-
-    /// Returns the id of the archive, which it creates if necessary.
-    fn open_archive(&self, cluster: Uuid) -> Result<String, BoxError> {
-        if let Some(id) = read_id(&self.writer.target)? {
-            return Ok(id);
-        }
-
-        // Not random, so that two copies that start together agree on it.
-        let mut id = Uuid::new_v5(&cluster, self.label.as_bytes())
-            .simple()
-            .to_string();
-        id.truncate(ID_CHARS);
-        self.writer.write_id(&id)?;
-        Ok(id)
-    }
-
-    fn mark_gap(
-        &self,
-        stored: u64,
-        stored_time: Option<Timestamp>,
-        end: &LogBatch,
-    ) -> Result<(), BoxError> {
-        if stored >= end.last {
-            return Err(format!(
-                "the archive has cluster {} up to log index {stored}, which is beyond the end of its log; \
-                 if its data directory was replaced by an older copy, follow it to a new target",
-                end.cluster
-            )
-            .into());
-        }
-
-        let gap = Segment {
-            first: stored + 1,
-            last: end.last,
-            time: end.time,
-            kind: SegmentKind::Gap,
-            size: 0,
-        };
-        self.writer.write_empty(&gap.key(end.cluster))?;
-
-        let since = stored_time.unwrap_or(end.time).to_stamp();
-        self.cluster.say(&format!(
-            "gap: the cluster has purged log entries that the archive lacks, so the period from {since} to {} is missing \
-             (log index {} to {}); taking a new base backup",
-            end.time.to_stamp(),
-            gap.first,
-            gap.last
-        ));
-        Ok(())
     }
 }

@@ -2,9 +2,9 @@
 
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, Read, Write};
-use std::os::unix::fs::DirBuilderExt;
+use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use tempfile::NamedTempFile;
 
@@ -22,10 +22,19 @@ impl Storage for Directory {
         for cluster in entries(&self.0)? {
             let name = cluster?.file_name().to_string_lossy().into_owned();
             if name.parse::<uuid::Uuid>().is_ok() {
-                list_below(&self.0.join(&name), &name, visit)?;
+                list_below(&self.0.join(&name), &name, "", visit)?;
             }
         }
         Ok(())
+    }
+
+    fn list_after(
+        &self,
+        folder: &str,
+        name: &str,
+        visit: &mut dyn FnMut(Listed),
+    ) -> io::Result<()> {
+        list_below(&self.0.join(folder), folder, name, visit)
     }
 
     fn open(&self, key: &str) -> io::Result<Box<dyn Read>> {
@@ -46,6 +55,20 @@ impl Storage for Directory {
 
     fn delete(&self, key: &str) -> io::Result<()> {
         unless_missing(fs::remove_file(self.0.join(key))).map(drop)
+    }
+
+    fn fingerprint(&self) -> io::Result<String> {
+        create_durably(&self.0)?;
+
+        // The root of every volume has the same inode.
+        let metadata = fs::metadata(&self.0)?;
+        let created = metadata.created().ok();
+        let created = created.and_then(|time| time.duration_since(UNIX_EPOCH).ok());
+        Ok(format!(
+            "{} {}",
+            metadata.ino(),
+            created.unwrap_or_default().as_nanos()
+        ))
     }
 
     fn clean_up(&self) -> io::Result<()> {
@@ -82,13 +105,21 @@ fn entries(dir: &Path) -> io::Result<impl Iterator<Item = io::Result<fs::DirEntr
     Ok(unless_missing(fs::read_dir(dir))?.into_iter().flatten())
 }
 
-fn list_below(dir: &Path, prefix: &str, visit: &mut dyn FnMut(Listed)) -> io::Result<()> {
+fn list_below(
+    dir: &Path,
+    prefix: &str,
+    after: &str,
+    visit: &mut dyn FnMut(Listed),
+) -> io::Result<()> {
     for entry in entries(dir)? {
         let entry = entry?;
-        let key = format!("{prefix}/{}", entry.file_name().to_string_lossy());
+        if entry.file_name().as_encoded_bytes() <= after.as_bytes() {
+            continue;
+        }
 
+        let key = format!("{prefix}/{}", entry.file_name().to_string_lossy());
         match unless_missing(fs::metadata(entry.path()))? {
-            Some(metadata) if metadata.is_dir() => list_below(&entry.path(), &key, visit)?,
+            Some(metadata) if metadata.is_dir() => list_below(&entry.path(), &key, "", visit)?,
             Some(metadata) => visit(Listed {
                 key,
                 size: metadata.len(),

@@ -7,10 +7,13 @@ use std::fmt;
 use std::io::{self, Read, Write};
 use std::path::Path;
 use std::sync::Arc;
+use std::thread;
 
 use crate::ArchiveError;
 
 const S3_SCHEME: &str = "s3://";
+/// Files are small and many, so that the latency of S3 would limit a replay or an expiry.
+pub(crate) const PARALLEL_REQUESTS: usize = 64;
 
 /// A file in a listing.
 pub(crate) struct Listed {
@@ -19,8 +22,12 @@ pub(crate) struct Listed {
 }
 
 pub(crate) trait Storage: Send + Sync {
-    /// Visits all files, in any order. A target that does not exist yet has none.
+    /// Visits the files of all clusters, in any order. A target that does not exist yet has none.
     fn list(&self, visit: &mut dyn FnMut(Listed)) -> io::Result<()>;
+
+    /// Visits the files of one folder whose names sort after `name`.
+    fn list_after(&self, folder: &str, name: &str, visit: &mut dyn FnMut(Listed))
+    -> io::Result<()>;
 
     /// Fails with [`io::ErrorKind::NotFound`] if there is no such file.
     fn open(&self, key: &str) -> io::Result<Box<dyn Read>>;
@@ -29,6 +36,9 @@ pub(crate) trait Storage: Send + Sync {
 
     /// Succeeds if there is no such file.
     fn delete(&self, key: &str) -> io::Result<()>;
+
+    /// A text that a copy of the target does not share.
+    fn fingerprint(&self) -> io::Result<String>;
 
     /// Removes what writers that were killed have left behind.
     fn clean_up(&self) -> io::Result<()> {
@@ -89,6 +99,39 @@ impl Target {
 
     pub fn is_local(&self) -> bool {
         !self.name.starts_with(S3_SCHEME)
+    }
+
+    /// Makes one request for each of at most [`PARALLEL_REQUESTS`] items.
+    pub(crate) fn request_all<I: Sync, T: Send>(
+        &self,
+        items: &[I],
+        request: impl Fn(&I) -> io::Result<T> + Sync,
+    ) -> Vec<io::Result<T>> {
+        if self.is_local() {
+            return items.iter().map(request).collect();
+        }
+
+        let request = &request;
+        thread::scope(|scope| {
+            let spawn = |item| thread::Builder::new().spawn_scoped(scope, move || request(item));
+            let threads = Vec::from_iter(items.iter().map(spawn));
+
+            let failed = |_| Err(io::Error::other("internal error"));
+            Vec::from_iter(
+                threads
+                    .into_iter()
+                    .map(|thread| thread?.join().unwrap_or_else(failed)),
+            )
+        })
+    }
+
+    /// A request for a file has failed. On a disk, that is the fault of the file. A server that fails says nothing about it.
+    pub(crate) fn failure(&self, key: &str, error: &io::Error) -> ArchiveError {
+        match error.kind() {
+            io::ErrorKind::NotFound => self.error(key, "the file is missing"),
+            _ if self.is_local() => self.error(key, error),
+            _ => ArchiveError::Unavailable(format!("{self}/{key}: {error}")),
+        }
     }
 
     /// An error about one of its files.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io::{Cursor, Read};
 use std::time::Duration;
 
-use hearth_base::clock::Timestamp;
+use hearth_base::clock::{DAY, Timestamp};
 use hearth_base::jid::Domain;
 use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_raft::backup::{BackupHeader, BackupWriter, LogBatch, Record, TABLES};
@@ -49,6 +49,12 @@ pub(super) struct Inner {
     files: BTreeMap<FileHash, Vec<u8>>,
     /// The state, its tables and the time at each index.
     history: BTreeMap<u64, (State, Tables, Timestamp)>,
+    /// How often the disks have returned to a snapshot.
+    rollbacks: u64,
+    /// The error of the clock that dates the next base, in milliseconds.
+    pub base_clock_error: i64,
+    /// Whether no node can supply an uploaded file.
+    pub has_unavailable_files: bool,
     pub last_report: Option<FollowerReport>,
     pub said: Vec<String>,
 }
@@ -57,6 +63,7 @@ impl SimulatedCluster {
     pub(super) fn new(format: u8) -> Self {
         let mut inner = Inner {
             id: Uuid::from_u128(1),
+            now: Timestamp::default().later(400 * DAY),
             ..Inner::default()
         };
         inner.raise_format(format);
@@ -134,7 +141,7 @@ impl Inner {
     }
 
     pub(super) fn upload(&mut self) {
-        let content = format!("file {}", self.state.index).into_bytes();
+        let content = format!("file {} {}", self.rollbacks, self.state.index).into_bytes();
         let hash = FileHash(Sha256::digest(&content).into());
         let file = File {
             id: FileId(*hash.0.first_chunk().unwrap()),
@@ -162,6 +169,28 @@ impl Inner {
 
         self.predecessors = vec![std::mem::replace(&mut self.id, id)];
         self.write(nodes::Command::RecordRewind(id));
+    }
+
+    /// Returns all nodes to the snapshots of their disks at this index. The cluster keeps its id.
+    pub(super) fn roll_back(&mut self, index: u64, resets_clock: bool) {
+        let then;
+        (self.state, self.tables, then) = self.history[&index].clone();
+        self.history.split_off(&(index + 1));
+        self.log.split_off(&(index + 1));
+        self.purged = self.purged.min(index);
+
+        // Not even a clock that was reset gives an entry the same millisecond again.
+        self.rollbacks += 1;
+        if resets_clock {
+            self.now = then.later(Duration::from_millis(1 << (self.rollbacks % 9)));
+        }
+    }
+
+    /// The indexes at which the cluster had this format.
+    pub(super) fn indexes_in(&self, format: u8) -> Vec<u64> {
+        let history = self.history.iter();
+        let in_format = history.filter(|(_, (state, ..))| state.nodes.format() == format);
+        in_format.map(|(index, _)| *index).collect()
     }
 
     pub(super) fn purge(&mut self) {
@@ -232,11 +261,15 @@ impl Cluster for SimulatedCluster {
     }
 
     fn read_file(&self, hash: FileHash) -> Result<Option<Box<dyn Read>>, BoxError> {
+        if self.lock().has_unavailable_files {
+            return Err("no node has an intact copy".into());
+        }
+
         let content = self.lock().files.get(&hash).cloned();
         Ok(content.map(|content| Box::new(Cursor::new(content)) as _))
     }
 
-    fn read_backup(&self) -> Result<Box<dyn Read>, BoxError> {
+    fn read_backup(&self) -> Result<Box<dyn Read + Send>, BoxError> {
         let mut inner = self.lock();
         inner.write(hearth_state::audit::Command::WriteEntry);
 
@@ -245,7 +278,7 @@ impl Cluster for SimulatedCluster {
             format: inner.state.nodes.format(),
             cluster: inner.id,
             index: inner.state.index,
-            time: inner.now,
+            time: Timestamp(inner.now.0 + std::mem::take(&mut inner.base_clock_error)),
             domain: domain().to_string(),
             counts: BTreeMap::new(),
         };

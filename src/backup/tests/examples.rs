@@ -11,7 +11,7 @@ use crate::undone::compare;
 use crate::{ArchiveError, Follower, Goal, verify};
 
 /// A base, and then three segments with an upload each.
-fn followed() -> (Site, Follower) {
+pub(super) fn followed() -> (Site, Follower) {
     let site = Site::new(NEWEST);
     let mut follower = site.follower();
     follower.catch_up();
@@ -23,7 +23,7 @@ fn followed() -> (Site, Follower) {
     (site, follower)
 }
 
-fn next_day(site: &Site) {
+pub(super) fn next_day(site: &Site) {
     let mut cluster = site.cluster.lock();
     cluster.now = cluster.now.later(DAY);
 }
@@ -32,8 +32,6 @@ fn next_day(site: &Site) {
 fn no_missing_or_corrupt_file_goes_unnoticed() {
     let (site, _) = followed();
 
-    // The first segment precedes the base.
-    fs::remove_file(&site.files("/log/")[0]).unwrap();
     let newest_segment = site.files("/log/").pop().unwrap();
 
     for path in site.files("") {
@@ -182,14 +180,8 @@ fn an_unrelated_cluster_does_not_enter_the_archive() {
     let files = site.files("");
     site.cluster.lock().id = Uuid::from_u128(2);
 
-    let errors: Vec<_> = (0..3).filter_map(|_| follower.step().err()).collect();
-    assert!(
-        errors
-            .last()
-            .unwrap()
-            .to_string()
-            .contains("unrelated cluster")
-    );
+    follower.force_check();
+    assert!(site.error().unwrap().contains("unrelated cluster"));
     assert_eq!(site.files(""), files);
     assert_eq!(
         site.cluster.lock().last_report.clone().unwrap().archived,
@@ -207,13 +199,8 @@ fn another_recipient_gets_a_chain_of_its_own_and_none_is_refused() {
     }
 
     site.recipients.clear();
-    assert!(
-        site.follower()
-            .step()
-            .unwrap_err()
-            .to_string()
-            .contains("--recipient")
-    );
+    site.follower().step();
+    assert!(site.error().unwrap().contains("--recipient"));
 }
 
 #[test]
@@ -258,21 +245,15 @@ fn a_restore_lists_what_it_undoes_of_every_later_cluster() {
         .write(lockouts::Command::Lock(name("bob")));
     follower.catch_up();
 
-    let archive = site.archive();
-    let original = Some(Uuid::from_u128(1));
-    let restoration = crate::Restoration::new(
-        &archive,
-        Goal::Index(restored.index),
-        original,
-        site.dir.path(),
-        &mut |_| {},
-    );
+    let mut options = site.options(Goal::Index(restored.index));
+    options.choice.cluster = Some(Uuid::from_u128(1));
+    let (restoration, _) = site.restore_with(&options).unwrap();
     let expected = [
         "the lockout of the account ann",
         "the lockout of the account bob",
     ];
     assert_eq!(
-        crate::undone_by(&archive, &restoration.unwrap()).unwrap(),
+        crate::undone_by(&site.archive(), &restoration).unwrap(),
         expected
     );
 }

@@ -3,63 +3,32 @@
 
 mod cluster;
 mod examples;
+mod mishaps;
 mod restores;
+mod target;
 
 use std::collections::BTreeMap;
-use std::io::{self, Read};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
+use hearth_base::sync::Mutex;
 use hearth_raft::backup::{Record, RestorePoint};
 use hearth_state::State;
 use tempfile::TempDir;
 
 use self::cluster::{Contents, SimulatedCluster};
+use self::target::{Faults, Unreliable};
 use crate::encryption::{Keys, Recipient};
-use crate::storage::{Listed, Storage, Upload};
-use crate::{Archive, ArchiveError, Follower, FollowerOptions, Goal, Restoration, Target};
-
-/// A target that fails once a number of files have been created or deleted, as if its follower had been killed there.
-struct Unreliable {
-    target: Target,
-    changes_left: Arc<AtomicI64>,
-}
-
-impl Unreliable {
-    fn count_change(&self) -> io::Result<()> {
-        match self.changes_left.fetch_sub(1, Ordering::Relaxed) > 0 {
-            true => Ok(()),
-            false => Err(io::ErrorKind::StorageFull.into()),
-        }
-    }
-}
-
-impl Storage for Unreliable {
-    fn list(&self, visit: &mut dyn FnMut(Listed)) -> io::Result<()> {
-        self.target.storage.list(visit)
-    }
-
-    fn open(&self, key: &str) -> io::Result<Box<dyn Read>> {
-        self.target.storage.open(key)
-    }
-
-    fn create(&self, key: &str) -> io::Result<Box<dyn Upload + '_>> {
-        self.count_change()?;
-        self.target.storage.create(key)
-    }
-
-    fn delete(&self, key: &str) -> io::Result<()> {
-        self.count_change()?;
-        self.target.storage.delete(key)
-    }
-}
+use crate::{
+    Archive, ArchiveError, Choice, Follower, FollowerOptions, Goal, Restoration, RestoreOptions,
+    Target,
+};
 
 struct Site {
     dir: TempDir,
     cluster: Arc<SimulatedCluster>,
-    changes_left: Arc<AtomicI64>,
+    faults: Arc<Mutex<Faults>>,
     keep: Option<Duration>,
     recipients: Vec<Recipient>,
 }
@@ -71,7 +40,7 @@ impl Site {
         Self {
             dir: dir.unwrap(),
             cluster: Arc::new(SimulatedCluster::new(format)),
-            changes_left: Arc::new(i64::MAX.into()),
+            faults: Arc::default(),
             keep: None,
             recipients: Vec::new(),
         }
@@ -81,14 +50,10 @@ impl Site {
         Target::open(self.dir.path()).unwrap()
     }
 
-    fn fail_after(&self, changes: i64) {
-        self.changes_left.store(changes, Ordering::Relaxed);
-    }
-
     fn follower(&self) -> Follower {
         let storage = Unreliable {
             target: self.target(),
-            changes_left: Arc::clone(&self.changes_left),
+            faults: Arc::clone(&self.faults),
         };
         let options = FollowerOptions {
             target: Target::new("archive", storage),
@@ -97,6 +62,11 @@ impl Site {
             keep: self.keep,
         };
         Follower::new(Arc::clone(&self.cluster) as _, options)
+    }
+
+    /// The error in the last report.
+    fn error(&self) -> Option<String> {
+        self.cluster.lock().last_report.clone().unwrap().error
     }
 
     fn archive(&self) -> Archive {
@@ -115,16 +85,33 @@ impl Site {
         keys.iter().map(|key| self.dir.path().join(key)).collect()
     }
 
+    fn options(&self, goal: Goal) -> RestoreOptions<'_> {
+        RestoreOptions {
+            goal,
+            choice: Choice::default(),
+            skips_damaged_uploads: false,
+            temp_dir: self.dir.path(),
+        }
+    }
+
     fn restore(&self, goal: Goal) -> Result<(RestorePoint, Contents), ArchiveError> {
-        let archive = self.archive();
-        let mut restoration = Restoration::new(&archive, goal, None, self.dir.path(), &mut |_| {})?;
-        let (records, _) =
-            restoration.with_records(|records| records.collect::<Result<Vec<_>, _>>())?;
+        let (restoration, contents) = self.restore_with(&self.options(goal))?;
+        Ok((restoration.point(), contents))
+    }
+
+    fn restore_with(
+        &self,
+        options: &RestoreOptions,
+    ) -> Result<(Restoration, Contents), ArchiveError> {
+        let (restoration, records) =
+            Restoration::run(&self.archive(), options, &mut |_| {}, |_, records| {
+                records.collect::<Result<Vec<_>, _>>()
+            })?;
 
         let mut state = State::default();
         let mut tables = BTreeMap::new();
         let mut files = BTreeMap::<_, Vec<u8>>::new();
-        for record in records.map_err(|error| ArchiveError::file("records", error))? {
+        for record in records.unwrap() {
             match record {
                 Record::State { collection, bytes } => state.restore(collection, &bytes).unwrap(),
                 Record::Table { space, key, value } => {
@@ -136,7 +123,7 @@ impl Site {
 
         let checksum = state.checksum();
         Ok((
-            restoration.point(),
+            restoration,
             Contents {
                 checksum,
                 tables,

@@ -182,7 +182,8 @@ checks! {
         "Look up the failed requests in the node's log, and check the node's load.";
     /// The last complete backup is more than two days old, the last `hearth backup` failed, or an
     /// installation that is more than a week old has never had one.
-    /// Also raised when a backup follower has not reported, or has lacked a write, for three minutes.
+    /// Also raised when a backup follower has not reported for three minutes, has lacked a write for 150 seconds, or has
+    /// reported an error for a minute.
     Backup = "backup", Warning, about Cluster by AnyNode, impact None,
         "Check the service that runs `hearth backup follow`, or the timer that runs `hearth backup`. Remove a follower that is gone for good with `hearth backup retire`.";
     /// A running node gets no answer from another, or has no contact with the leader. IQ requests

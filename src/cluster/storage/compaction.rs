@@ -99,11 +99,7 @@ impl Cluster {
             .iter()
             .next()
             .is_some();
-        let grace = if has_followers {
-            BACKUP_FOLLOWER_GRACE
-        } else {
-            Duration::ZERO
-        };
+        let grace = has_followers.then_some(BACKUP_FOLLOWER_GRACE);
 
         let compaction = async move {
             if *compacted < Some(index) {

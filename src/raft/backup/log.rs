@@ -96,17 +96,24 @@ impl LogBatch {
         self.entries.extend(next.entries);
     }
 
-    /// Splits it after its last write, and returns the bookkeeping that follows. Without a write, it keeps everything.
-    pub fn split_off_bookkeeping(&mut self) -> Self {
-        let end = self.first_write.map_or(self.last, |_| self.last_write);
-        let count = self.entries.partition_point(|(index, _)| *index <= end);
-
-        Self {
-            last: std::mem::replace(&mut self.last, end),
+    /// Keeps the entries up to `index`, and returns the others. Both parts keep the time, and a part that may have a write
+    /// counts as having one.
+    pub fn split_off(&mut self, index: u64) -> Self {
+        let entries = self.entries.partition_point(|(own, _)| *own <= index);
+        let uploads = self.uploads.partition_point(|(own, _)| *own <= index);
+        let mut rest = Self {
+            last: std::mem::replace(&mut self.last, index),
             has_more: self.has_more,
-            entries: self.entries.split_off(count),
-            ..Self::empty(self.cluster, end, self.time)
+            entries: self.entries.split_off(entries),
+            uploads: self.uploads.split_off(uploads),
+            ..Self::empty(self.cluster, index, self.time)
+        };
+
+        if self.last_write > index {
+            rest.first_write = self.first_write;
+            rest.last_write = std::mem::replace(&mut self.last_write, index);
         }
+        rest
     }
 
     /// # Errors

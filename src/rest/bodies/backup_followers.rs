@@ -14,6 +14,9 @@ pub struct FollowerPosition {
     pub target: String,
     /// The log index up to which the archive can restore every write; null while it waits for a base backup.
     pub archived_index: Option<u64>,
+    /// What is failing at the moment, in one line of at most 600 characters.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
 }
 
 /// The backup followers that have not been retired.
@@ -36,6 +39,8 @@ pub(crate) struct BackupFollower {
     pub reported_date: i64,
     /// The age of the oldest write that the archive lacks, or 0.
     pub lag_seconds: u64,
+    /// What was failing at its last report, or null.
+    pub error: Option<String>,
 }
 
 impl From<FollowerStatus> for BackupFollower {
@@ -46,6 +51,7 @@ impl From<FollowerStatus> for BackupFollower {
             archived_index: follower.archived,
             reported_date: follower.reported.millis(),
             lag_seconds: lag.as_secs(),
+            error: follower.error.map(|error| error.text),
         }
     }
 }

@@ -54,11 +54,12 @@ text_segment! {
 
 /// Read an uploaded file by its hash.
 ///
-/// Used by `hearth backup follow`, for the files that log entries name.
+/// Used by `hearth backup follow`, for the files that log entries name. The status is 503 while no reachable node has an
+/// intact copy.
 ///
 /// # Errors
 /// - `NotFound`: the text is not a hash.
-/// - `Gone`: the file is deleted, or no reachable node has an intact copy.
+/// - `Gone`: the file is deleted.
 #[endpoint(GET "/hearth/v1/backup/files/{hash}", BACKUP, strict)]
 async fn file(call: &Call, Path(ContentHash(text)): Path<ContentHash>) -> Result<Download> {
     let hash = text
@@ -67,7 +68,7 @@ async fn file(call: &Call, Path(ContentHash(text)): Path<ContentHash>) -> Result
 
     // Not 404, which a node of an older release returns for the endpoint.
     let content = call.service.backup.read_upload(&call.caller, hash).await?;
-    content.ok_or_else(|| Gone.with("No available file has this hash", text))
+    content.ok_or_else(|| Gone.with("No file has this hash", text))
 }
 
 /// List the backup followers.
@@ -89,10 +90,10 @@ text_segment! {
 /// Report the position of a backup follower.
 ///
 /// `hearth backup follow` calls this at least every minute. From its first report until it is retired, the health check
-/// `backup` watches the follower. Before store format 6, the report is not recorded.
+/// `backup` watches the follower. Before store format 6 the report is not recorded, and before format 7 its error is not.
 ///
 /// # Errors
-/// - `IllegalArgument`: the id or the target is invalid, or the position is not in this cluster's log.
+/// - `IllegalArgument`: the id, the target or the error is invalid, or the position is not in this cluster's log.
 /// - `NotAllowed`: there are 16 followers.
 #[endpoint(PUT "/hearth/v1/backup/followers/{follower}", BACKUP, no_version, no_dry_run, strict)]
 async fn report(
@@ -108,6 +109,7 @@ async fn report(
         id,
         target: position.target,
         archived: position.archived_index,
+        error: position.error,
     };
     call.service
         .backup

@@ -13,11 +13,15 @@ use crate::{AuditText, Backend, Caller, Invalid, ServiceError};
 
 /// A follower reports at least this often.
 pub const REPORT_INTERVAL: Duration = Duration::from_secs(60);
-/// A longer silence or lag is a finding.
-const MAX_DELAY: Duration = REPORT_INTERVAL.saturating_mul(3);
+/// A longer silence is a finding.
+const MAX_SILENCE: Duration = REPORT_INTERVAL.saturating_mul(3);
+/// So is a longer lag, and an error that lasts longer. Both leave time for the finding to appear within three minutes.
+const MAX_LAG: Duration = Duration::from_secs(150);
+const MAX_ERROR_DURATION: Duration = REPORT_INTERVAL;
 
 const MAX_ID_CHARS: usize = 32;
 pub const MAX_TARGET_CHARS: usize = 300;
+pub const MAX_ERROR_CHARS: usize = 600;
 /// How much of the log is searched for the oldest write. Only bookkeeping can precede that, which is small.
 const SEARCH_BYTES: usize = 64 << 10;
 
@@ -32,9 +36,17 @@ impl FollowerStatus {
     /// Why the follower needs an operator's attention.
     pub fn problem(&self, now: Timestamp) -> Option<String> {
         let follower = &self.follower;
-        let problem = if follower.reported.later(MAX_DELAY) < now {
+        let problem = if follower.reported.later(MAX_SILENCE) < now {
             format!("has not reported since {}", follower.reported.to_stamp())
-        } else if self.lag <= MAX_DELAY {
+        } else if let Some(error) = &follower.error
+            && (error.since.later(MAX_ERROR_DURATION) < now || self.lag > MAX_LAG)
+        {
+            format!(
+                "has been failing since {}: {}",
+                error.since.to_stamp(),
+                error.text
+            )
+        } else if self.lag <= MAX_LAG {
             return None;
         } else if follower.archived.is_none() {
             "has no base backup of this cluster yet".to_owned()
@@ -92,13 +104,21 @@ fn validate(report: &FollowerReport) -> Result<(), String> {
         ));
     }
 
-    let is_one_line = !report.target.contains(char::is_control);
-    if !is_one_line || report.target.chars().count() > MAX_TARGET_CHARS {
-        return Err(format!(
-            "the target must be one line of at most {MAX_TARGET_CHARS} characters"
-        ));
+    validate_line("target", &report.target, MAX_TARGET_CHARS)?;
+    validate_line(
+        "error",
+        report.error.as_deref().unwrap_or(""),
+        MAX_ERROR_CHARS,
+    )
+}
+
+fn validate_line(name: &str, text: &str, max_chars: usize) -> Result<(), String> {
+    match !text.contains(char::is_control) && text.chars().count() <= max_chars {
+        true => Ok(()),
+        false => Err(format!(
+            "the {name} must be one line of at most {max_chars} characters"
+        )),
     }
-    Ok(())
 }
 
 impl BackupManager {
@@ -106,7 +126,8 @@ impl BackupManager {
         statuses(&self.backend, state).await
     }
 
-    /// Records the position of a follower of `cluster`. Before store format 6, it does nothing.
+    /// Records the position of a follower of `cluster`. Before store format 6 it does nothing, and before format 7 it
+    /// leaves out the error.
     ///
     /// # Errors
     /// The report is invalid, there are too many followers, or the cluster is unavailable.
@@ -114,7 +135,7 @@ impl BackupManager {
         &self,
         caller: &Caller,
         cluster: Uuid,
-        report: FollowerReport,
+        mut report: FollowerReport,
     ) -> Result<(), ServiceError> {
         validate(&report).map_err(Invalid::Cluster)?;
         let state = self.backend.read_for(caller).await?;
@@ -126,6 +147,10 @@ impl BackupManager {
         }
         if !state.rules().records_backup_followers() {
             return Ok(());
+        }
+
+        if !state.rules().records_follower_errors() {
+            report.error = None;
         }
 
         // The proposer of an untracked command does not learn of a refusal. Tracking one each second would displace other outcomes.
@@ -163,7 +188,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_silent_or_slow_follower_is_a_finding_within_five_minutes() {
+    fn a_silent_or_slow_follower_is_a_finding_within_three_minutes() {
         let problem = |archived, silence: u64, lag: u64| {
             let follower = BackupFollower {
                 id: "a1".into(),
@@ -171,6 +196,7 @@ mod tests {
                 archived,
                 advanced: Timestamp(0),
                 reported: Timestamp(0),
+                error: None,
             };
             let lag = Duration::from_secs(lag);
             let now = Timestamp(0).later(Duration::from_secs(silence));
@@ -180,8 +206,8 @@ mod tests {
         };
 
         assert_eq!(problem(Some(5), 120, 120), "");
-        assert!(problem(Some(5), 240, 0).contains("has not reported since"));
-        assert!(problem(Some(5), 0, 240).contains("has archived nothing since"));
+        assert!(problem(Some(5), 181, 0).contains("has not reported since"));
+        assert!(problem(Some(5), 0, 160).contains("has archived nothing since"));
         assert!(problem(None, 0, 240).contains("no base backup"));
     }
 }

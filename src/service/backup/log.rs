@@ -62,10 +62,10 @@ impl BackupManager {
         }))
     }
 
-    /// The content of an uploaded file. `None` if the file is deleted, or no reachable node has an intact copy.
+    /// The content of an uploaded file. `None` if the file is deleted.
     ///
     /// # Errors
-    /// The cluster is unavailable.
+    /// The cluster is unavailable, or no reachable node has an intact copy.
     pub async fn read_upload(
         &self,
         caller: &Caller,
@@ -79,8 +79,10 @@ impl BackupManager {
             return Ok(None);
         };
 
-        let chunks = self.files.read_file(file, 0, file.size).await.ok();
-        Ok(chunks.map(|chunks| Download {
+        let chunks = self.files.read_file(file, 0, file.size).await;
+        let reason = "No reachable node has an intact copy of the file";
+        let chunks = chunks.map_err(|_| ServiceError::Temporary(reason.into()))?;
+        Ok(Some(Download {
             name: hash.to_string(),
             chunks: chunks.boxed(),
         }))

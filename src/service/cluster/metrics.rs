@@ -98,6 +98,11 @@ impl ClusterManager {
                 [&status.follower.id],
                 status.lag.as_secs(),
             );
+            page.count(
+                catalog::BACKUP_FOLLOWER_FAILING,
+                [&status.follower.id, &status.follower.target],
+                status.follower.error.is_some().into(),
+            );
         }
         page.number(catalog::CHANGES_STREAMS, self.feed.streams());
 

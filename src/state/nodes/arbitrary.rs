@@ -55,14 +55,20 @@ pub fn command() -> BoxedStrategy<Command> {
             })
         }),
         Just(Command::ConfirmTime),
-        ("[ab]", proptest::option::of(1..12u64)).prop_map(|(id, archived)| {
-            let target = "s3://bucket".into();
-            Command::RecordFollower(FollowerReport {
-                id,
-                target,
-                archived,
-            })
-        }),
+        (
+            "[ab]",
+            proptest::option::of(1..12u64),
+            proptest::option::of("full|denied")
+        )
+            .prop_map(|(id, archived, error)| {
+                let target = "s3://bucket".into();
+                Command::RecordFollower(FollowerReport {
+                    id,
+                    target,
+                    archived,
+                    error,
+                })
+            }),
         "[ab]".prop_map(Command::RetireFollower),
         (prop::sample::select(Table::ALL.to_vec()), 1..9u64).prop_map(|(table, key)| {
             Command::AcceptLoss(Loss {

@@ -1,6 +1,7 @@
 //! The archives that `hearth backup follow` keeps, and how far each has got.
 
 use hearth_base::clock::Timestamp;
+use hearth_base::formats::Since;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
@@ -17,17 +18,29 @@ pub struct FollowerReport {
     pub target: String,
     /// The archive can restore every write up to this log index. `None` while it waits for a base backup.
     pub archived: Option<u64>,
+    /// What is failing at the moment.
+    #[serde(with = "Since::<7>")]
+    pub error: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FollowerError {
+    pub text: String,
+    /// Every report from this time on has had an error.
+    pub since: Timestamp,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BackupFollower {
     pub id: String,
     pub target: String,
-    /// The highest index that it has reported for this cluster.
+    /// The index that it has last reported for this cluster. Before format 7, the highest.
     pub archived: Option<u64>,
     /// When that index last grew, or when the follower began.
     pub advanced: Timestamp,
     pub reported: Timestamp,
+    #[serde(with = "Since::<7>")]
+    pub error: Option<FollowerError>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -58,11 +71,17 @@ impl BackupFollowers {
     pub(super) fn record(&mut self, cx: &Context, report: FollowerReport) -> Result<(), Refusal> {
         self.admit(&report.id)?;
 
-        // A second copy of the follower may be behind the first.
-        let (archived, advanced) = match self.get(&report.id) {
-            Some(known) if known.archived >= report.archived => (known.archived, known.advanced),
-            _ => (report.archived, cx.at),
+        let known = self.get(&report.id);
+        let not_ahead = known.filter(|known| known.archived >= report.archived);
+        let advanced = not_ahead.map_or(cx.at, |known| known.advanced);
+        let archived = match not_ahead {
+            Some(known) if !cx.rules().records_follower_errors() => known.archived,
+            _ => report.archived,
         };
+
+        let last_error = known.and_then(|known| known.error.as_ref());
+        let since = last_error.map_or(cx.at, |error| error.since);
+        let error = report.error.map(|text| FollowerError { text, since });
 
         self.put(BackupFollower {
             id: report.id,
@@ -70,6 +89,7 @@ impl BackupFollowers {
             archived,
             advanced,
             reported: cx.at,
+            error,
         });
         Ok(())
     }
@@ -86,6 +106,7 @@ impl BackupFollowers {
                 archived: None,
                 advanced: cx.at,
                 reported: cx.at,
+                error: None,
                 ..follower.clone()
             });
         }

@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 pub use self::backup_followers::{
-    BackupFollower, BackupFollowers, FollowerReport, MAX_BACKUP_FOLLOWERS,
+    BackupFollower, BackupFollowers, FollowerError, FollowerReport, MAX_BACKUP_FOLLOWERS,
 };
 pub use self::retention::{ArchiveLimits, Retention, RetentionChange, longest};
 pub use self::rewind::Rewind;

@@ -69,6 +69,7 @@ FIXTURES: dict[str, Fixture] = {
     "audit follow": Fixture(follows=True),
     "audit list": Fixture(samples={"--user": ["ann"]}),
     "backup": Fixture(samples={"FILE": NEW}, prepare=files.with_old_backups, forms=({"FILE": "single.backup"},)),
+    "backup list": Fixture(samples={"TARGET": ["$archive", "other"]}),
     "backup retire": Fixture(samples={"ID": ["offsite", "vault"]}),
     "backup undelete": Fixture(
         {"--user": "gone", "--yes": OMITTED},
@@ -131,7 +132,7 @@ FIXTURES: dict[str, Fixture] = {
     "pubsub remove": Fixture(samples=NODES),
     "pubsub show": Fixture(samples=NODES),
     "recover": dataclasses.replace(STOPPED, samples=STOPPED.samples | {"--skip-entry": ["1000000"]}),
-    "restore": Fixture(forms=(ENCRYPTED, ARCHIVE), samples=BACKUPS | OTHER_CLUSTER | {"--to": ["$archived_time"], "--to-index": ["$archived_index"]}),
+    "restore": Fixture(forms=(ENCRYPTED, ARCHIVE), samples=BACKUPS | OTHER_CLUSTER | {"--to": ["$archived_time"], "--to-index": ["$archived_index"], "--history": ["2"]}),
     "room create": Fixture(given("ROOM"), samples=ROOM | {"ROOM": NEW, "--file": json_files({"roomName": "filed"})}),
     "room create-many": Fixture(samples={"--file": json_files(*({"chatRooms": [{"roomName": name}]} for name in NEW))}),
     "room delete": Fixture(given("--confirm"), UNCONFIRMED, {"--confirm": ["tea"]}),

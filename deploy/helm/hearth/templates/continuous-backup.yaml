@@ -1,8 +1,5 @@
 {{- with .Values.continuousBackup }}
 {{- if .enabled }}
-{{- if and .s3.url (not .s3.existingSecret) }}
-{{- fail "continuousBackup.s3.existingSecret is required with s3.url: name a Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY" }}
-{{- end }}
 {{- range $key, $value := .s3 }}
 {{- if and $value (not $.Values.continuousBackup.s3.url) }}
 {{- fail (printf "continuousBackup.s3.%s has no effect unless continuousBackup.s3.url is set" $key) }}

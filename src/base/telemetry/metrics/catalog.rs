@@ -152,6 +152,8 @@ metrics! {
     LAST_BACKUP_TIME_SECONDS: Gauge = "hearth_last_backup_time_seconds";
     /// The age of the oldest write that is not yet in the archive of `hearth backup follow`, or 0, by the follower's id.
     BACKUP_LAG_SECONDS: Gauge = "hearth_backup_lag_seconds" [follower];
+    /// 1 if the last report of a backup follower had an error, which `hearth backup followers` shows, or else 0.
+    BACKUP_FOLLOWER_FAILING: Gauge = "hearth_backup_follower_failing" [follower, target];
     /// Users.
     USERS: Gauge = "hearth_users";
     /// Groups.

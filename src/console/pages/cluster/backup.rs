@@ -35,7 +35,12 @@ fn follower_table(call: &Call, followers: &[FollowerStatus]) -> Markup {
         div.scroll { table {
             thead { tr { th { "Archive" } th { "Oldest write not archived" } th { "Last report" } td {} } }
             tbody { @for status in followers { tr {
-                td.rest { (status.follower.target) " " code { (status.follower.id) } }
+                td.rest {
+                    (status.follower.target) " " code { (status.follower.id) }
+                    @if let Some(error) = &status.follower.error {
+                        div { span.tag.warn { "Failing" } " " (error.text) }
+                    }
+                }
                 td { span.tag.(if status.problem(now).is_some() { "warn" } else { "good" }) {
                     @if status.follower.archived.is_none() { "No base backup yet" }
                     @else if status.lag.as_secs() == 0 { "None" }

@@ -38,8 +38,8 @@ const BATCH_BYTES_MAX: u64 = 1 << 30;
 /// It stores a base backup every day, and the log entries and uploaded files in between. It retries
 /// after any failure, and continues where it left off after a restart.
 ///
-/// For S3, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and as needed AWS_REGION,
-/// AWS_ENDPOINT_URL, AWS_SESSION_TOKEN and AWS_CA_BUNDLE.
+/// For S3, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give the machine or the pod a role.
+/// Set AWS_REGION, AWS_ENDPOINT_URL, AWS_SESSION_TOKEN and AWS_CA_BUNDLE as needed.
 #[derive(Args, Debug)]
 pub(super) struct Follow {
     /// A directory, or s3://bucket/prefix.
@@ -172,7 +172,7 @@ impl Cluster for Nodes {
         Ok(response.map(|response| Box::new(response.reader()) as _))
     }
 
-    fn read_backup(&self) -> Result<Box<dyn Read>, Failure> {
+    fn read_backup(&self) -> Result<Box<dyn Read + Send>, Failure> {
         Ok(Box::new(
             self.execute(&request::to(&api::backup::READ))?.reader(),
         ))
@@ -187,18 +187,29 @@ impl Cluster for Nodes {
     }
 
     fn report(&self, cluster: Uuid, report: &FollowerReport) -> Result<(), Failure> {
-        let position = FollowerPosition {
-            cluster: cluster.to_string(),
-            target: report.target.clone(),
-            archived_index: report.archived,
+        let send = |error| {
+            let position = FollowerPosition {
+                cluster: cluster.to_string(),
+                target: report.target.clone(),
+                archived_index: report.archived,
+                error,
+            };
+
+            let request =
+                request::to_item(&api::backup_followers::REPORT, |_| Some(report.id.clone()))?;
+            let request = request
+                .json(&serde_json::to_value(position)?)
+                .with_timeout(POLL_TIMEOUT);
+            self.execute(&request).map(drop)
         };
 
-        let request =
-            request::to_item(&api::backup_followers::REPORT, |_| Some(report.id.clone()))?;
-        let request = request
-            .json(&serde_json::to_value(position)?)
-            .with_timeout(POLL_TIMEOUT);
-        self.execute(&request).map(drop)
+        // Release 0.6 refuses the field.
+        match send(report.error.clone()) {
+            Err(refusal) if report.error.is_some() && status_of(&refusal) == Status::Failed => {
+                send(None)
+            }
+            sent => sent,
+        }
     }
 
     fn say(&self, text: &str) {

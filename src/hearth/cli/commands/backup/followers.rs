@@ -13,6 +13,7 @@ const COLUMNS: &[Column] = &[
     ("INDEX", "archivedIndex"),
     ("REPORTED", "reportedDate"),
     ("TARGET", "target"),
+    ("ERROR", "error"),
 ];
 
 /// List the backup followers, each with the age of the oldest write that its archive lacks.

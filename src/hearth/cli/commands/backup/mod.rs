@@ -3,6 +3,7 @@
 
 mod follow;
 mod followers;
+mod list;
 mod source;
 pub(crate) mod target;
 pub(crate) mod undelete;
@@ -67,6 +68,7 @@ enum Command {
     Follow(Box<follow::Follow>),
     Followers(followers::List),
     Retire(followers::Retire),
+    List(list::List),
     Verify(verify::Verify),
     Undelete(Box<undelete::Undelete>),
 }
@@ -77,6 +79,7 @@ impl Backup {
             Some(Command::Follow(follow)) => follow.run(),
             Some(Command::Followers(list)) => list.run(),
             Some(Command::Retire(retire)) => retire.run(),
+            Some(Command::List(list)) => list.run(),
             Some(Command::Verify(verify)) => verify.run(),
             Some(Command::Undelete(undelete)) => undelete.run(),
             None => self.take_backup(),

@@ -3,9 +3,10 @@
 use std::fmt::Write;
 
 use clap::Args;
-use hearth_backup::{Archive, Gap, Period, Verification};
+use hearth_backup::{Archive, Gap, Verification};
 use serde_json::json;
 
+use super::list::period_json;
 use super::{Source, contents, incomplete, show};
 use crate::cli::output::{Output, sanitize};
 use crate::cli::{Failure, Status, print_stdout, refusal};
@@ -73,10 +74,10 @@ fn describe(found: &Verification) -> Result<String, Failure> {
     for period in &found.periods {
         writeln!(text, "{label:<10}  {period}")?;
     }
-    for Gap { cluster, from, to } in &found.gaps {
+    for Gap { history, from, to } in &found.gaps {
         writeln!(
             text,
-            "gap         {} to {} (cluster {cluster})",
+            "gap         {} to {} ({history})",
             from.to_stamp(),
             to.to_stamp()
         )?;
@@ -88,20 +89,17 @@ fn describe(found: &Verification) -> Result<String, Failure> {
 }
 
 fn to_json(found: &Verification) -> String {
-    let period = |period: &Period| {
+    let gap = |gap: &Gap| {
         json!({
-            "cluster": period.cluster,
-            "from": period.from.to_stamp(),
-            "to": period.to.to_stamp(),
-            "firstIndex": period.first_index,
-            "lastIndex": period.last_index,
-            "bases": period.bases,
+            "cluster": gap.history.cluster,
+            "history": gap.history.number,
+            "from": gap.from.to_stamp(),
+            "to": gap.to.to_stamp(),
         })
     };
-    let gap = |gap: &Gap| json!({ "cluster": gap.cluster, "from": gap.from.to_stamp(), "to": gap.to.to_stamp() });
 
     let document = json!({
-        "periods": Vec::from_iter(found.periods.iter().map(period)),
+        "periods": Vec::from_iter(found.periods.iter().map(period_json)),
         "gaps": Vec::from_iter(found.gaps.iter().map(gap)),
         "problems": found.problems,
     });
@@ -111,6 +109,7 @@ fn to_json(found: &Verification) -> String {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
+    use hearth_backup::{History, Period};
     use hearth_base::clock::Timestamp;
 
     use super::*;
@@ -119,7 +118,10 @@ mod tests {
     fn a_period_is_called_restorable_only_if_every_file_could_be_read() {
         let mut found = Verification::default();
         found.periods.push(Period {
-            cluster: Default::default(),
+            history: History {
+                cluster: Default::default(),
+                number: 1,
+            },
             from: Timestamp::default(),
             to: Timestamp::default(),
             first_index: 1,
