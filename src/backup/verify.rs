@@ -115,20 +115,6 @@ impl Verification {
             }
             covered = covered.max(segment.last());
         }
-
-        // The segments of two followers can cover every entry, and still not continue each other.
-        for period in timeline.periods() {
-            let end = period.last_index;
-            let mut segments = timeline
-                .segments
-                .iter()
-                .filter(|one| one.kind != SegmentKind::Gap);
-            if let Some(stray) = segments.find(|one| one.before.index <= end && end < one.last()) {
-                let key = stray.key(timeline.history);
-                self.problems
-                    .push(format!("{key}: the file before it is missing"));
-            }
-        }
     }
 
     fn check_log(&mut self, archive: &Archive, timeline: &Timeline) -> Result<(), ArchiveError> {

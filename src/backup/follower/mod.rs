@@ -239,7 +239,13 @@ impl Follower {
         self.bases.make_due();
         self.cursor.iter_mut().for_each(Cursor::make_uploads_due);
         self.status.make_due();
+        let had_cursor = self.cursor.is_some();
         self.step_with_upkeep();
+
+        // A step that resumes does not check what it stores.
+        if !had_cursor && self.cursor.is_some() {
+            self.force_check();
+        }
     }
 
     /// As if an hour had passed. One step starts the listing, and the next acts on it.

@@ -273,7 +273,11 @@ impl Run {
 impl Drop for Run {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            println!("{:#?}\n{:#?}", self.site.cluster.lock().said, self.site.files(""));
+            println!(
+                "{:#?}\n{:#?}",
+                self.site.cluster.lock().said,
+                self.site.files("")
+            );
         }
     }
 }

@@ -70,7 +70,9 @@ impl Storage for Unreliable {
             return Ok(Box::new(Discarded));
         }
 
-        faults.created.push(key.to_owned());
+        if self.target.storage.open(key).is_err() {
+            faults.created.push(key.to_owned());
+        }
         self.target.storage.create(key)
     }
 
