@@ -1,6 +1,6 @@
 //! Lists the histories of an archive, and chooses the chains that can restore a point.
 
-use std::cmp::Reverse;
+use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeMap;
 use std::{fmt, io};
 
@@ -125,12 +125,33 @@ impl Catalog {
             .rfind(|timeline| timeline.history.cluster == cluster)
     }
 
-    /// The one that was followed last comes first. Within a cluster no clock decides that, because it may have gone back too.
+    /// The order in which two histories were followed, if the archive records it.
+    pub(crate) fn order(&self, one: History, other: History) -> Option<Ordering> {
+        let precedes = |first: History, second: History| {
+            let last = self.last_of(first.cluster);
+            last.is_some_and(|last| last.later_clusters().contains(&second.cluster))
+        };
+
+        match (
+            one.cluster == other.cluster,
+            precedes(one, other),
+            precedes(other, one),
+        ) {
+            (true, ..) => Some(one.number.cmp(&other.number)),
+            (false, true, false) => Some(Ordering::Less),
+            (false, false, true) => Some(Ordering::Greater),
+            _ => None,
+        }
+    }
+
+    /// The one that was followed last comes first. A clock may have gone back, so it decides only what the archive does not record.
     pub(crate) fn timelines_by_age(&self) -> Vec<&Timeline> {
         let mut timelines = Vec::from_iter(self.timelines());
-        timelines.sort_by_key(|timeline| {
-            let last = self.last_of(timeline.history.cluster);
-            Reverse((last.map(|last| last.end_time), timeline.history))
+        timelines.sort_by_cached_key(|timeline| {
+            let last = self.last_of(timeline.history.cluster).unwrap_or(timeline);
+            let later = last.later_clusters().into_iter();
+            let listed = later.filter(|cluster| self.last_of(*cluster).is_some());
+            (listed.count(), Reverse((last.end_time, timeline.history)))
         });
         timelines
     }
@@ -173,7 +194,7 @@ impl Catalog {
         let began = newest.bases.first().map(|base| newest.time_of(base));
         let rival = chosen
             .iter()
-            .find(|other| other.history.cluster != newest.history.cluster);
+            .find(|other| self.order(other.history, newest.history).is_none());
         match rival.filter(|rival| began.is_some_and(|began| began < rival.end_time)) {
             Some(rival) => Err(ArchiveError::Ambiguous(format!(
                 "the clusters {} and {} were followed at the same time: {}",

@@ -60,7 +60,15 @@ impl Marker {
         Ok(match stored {
             None => Self {
                 version: UNLINKED_VERSION,
-                id: short_id(cluster, label),
+                // The label of a bucket lacks its endpoint.
+                id: short_id(
+                    cluster,
+                    if target.is_local() {
+                        label
+                    } else {
+                        &fingerprint
+                    },
+                ),
                 places,
             },
             Some(own) if own.places.iter().any(|place| places.contains(place)) => own.clone(),

@@ -5,6 +5,7 @@
 //! CLUSTER/base/INDEX-TIME-DIGEST.backup                  with -RECIPIENTS if encrypted, and perhaps an empty .incomplete
 //! CLUSTER/log/FIRST-LAST-TIME-BEFORE-DIGEST-UPLOADS.log  or .idle, or .gap
 //! CLUSTER/files/INDEX-SHA256                             or INDEX-SHA256.gone
+//! CLUSTER/next/INDEX-CLUSTER                             empty
 //! ```
 //!
 //! The names say all that checking, resuming and expiring need, because a follower has no key to read the contents.
@@ -93,12 +94,20 @@ pub(crate) struct UploadedFile {
     pub is_gone: bool,
 }
 
+/// Says that another cluster was first followed when this one's log ended at an index. Their clocks may disagree about that.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Successor {
+    pub index: u64,
+    pub cluster: Uuid,
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Name {
     /// An incomplete one stands for the mark beside the base.
     Base(Base),
     Segment(Segment),
     File(UploadedFile),
+    Successor(Successor),
 }
 
 #[derive(Clone, Copy)]
@@ -106,6 +115,7 @@ pub(crate) enum Folder {
     Base,
     Log,
     Files,
+    Next,
 }
 
 impl History {
@@ -118,6 +128,7 @@ impl History {
             Folder::Base => "base",
             Folder::Log => "log",
             Folder::Files => "files",
+            Folder::Next => "next",
         };
         format!("{}/{name}", self.cluster)
     }
@@ -198,6 +209,11 @@ impl Segment {
         self.before.index + 1
     }
 
+    /// A file that was cut to nothing is the only damage that a listing shows.
+    pub(crate) fn has_entries(&self) -> bool {
+        self.kind != SegmentKind::Gap && self.size > 0
+    }
+
     pub(crate) fn last(&self) -> u64 {
         self.end.index
     }
@@ -248,6 +264,16 @@ impl UploadedFile {
             Folder::Files,
             self.index,
             format_args!("{}{extension}", self.hash),
+        )
+    }
+}
+
+impl Successor {
+    pub(crate) fn key(&self, history: History) -> String {
+        history.key(
+            Folder::Next,
+            self.index,
+            format_args!("{}", self.cluster.simple()),
         )
     }
 }
@@ -348,6 +374,10 @@ pub(crate) fn parse(key: &str, size: u64) -> Option<(History, Name)> {
             index: parse_index(index)?,
             hash: hash.parse().ok()?,
             is_gone: extension == "gone",
+        }),
+        ("next", [index, cluster], "") => Name::Successor(Successor {
+            index: parse_index(index)?,
+            cluster: cluster.parse().ok()?,
         }),
         _ => return None,
     };

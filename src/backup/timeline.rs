@@ -9,8 +9,9 @@ use std::fmt;
 use std::time::Duration;
 
 use hearth_base::clock::Timestamp;
+use uuid::Uuid;
 
-use crate::names::{Base, History, Name, Point, Segment, SegmentKind, UploadedFile};
+use crate::names::{Base, History, Name, Point, Segment, SegmentKind, Successor, UploadedFile};
 
 /// The clocks of healthy nodes differ by less.
 pub(crate) const MAX_CLOCK_SKEW: Duration = Duration::from_secs(5);
@@ -85,6 +86,7 @@ pub(crate) struct Timeline {
     pub bases: Vec<Base>,
     pub segments: Vec<Segment>,
     pub files: Vec<UploadedFile>,
+    pub successors: Vec<Successor>,
     /// Through linked segments.
     continuations: HashMap<Point, Continuation>,
     /// The time of its last file.
@@ -97,12 +99,14 @@ impl Timeline {
         let mut marks = Vec::new();
         let mut segments = Vec::new();
         let mut files = Vec::new();
+        let mut successors = Vec::new();
         for name in names {
             match name {
                 Name::Base(base) if base.is_complete => bases.push(base),
                 Name::Base(mark) => marks.push(mark),
                 Name::Segment(segment) => segments.push(segment),
                 Name::File(file) => files.push(file),
+                Name::Successor(successor) => successors.push(successor),
             }
         }
 
@@ -114,7 +118,10 @@ impl Timeline {
         bases.sort_unstable();
         segments.sort_unstable();
         files.sort_unstable();
-        Self::of_sorted(history, bases, segments, files)
+        Self {
+            successors,
+            ..Self::of_sorted(history, bases, segments, files)
+        }
     }
 
     fn of_sorted(
@@ -136,6 +143,7 @@ impl Timeline {
             bases,
             segments,
             files,
+            successors: Vec::new(),
         }
     }
 
@@ -162,11 +170,7 @@ impl Timeline {
         let mut segments = Vec::new();
         let mut end = start.index;
         let mut links = Vec::new();
-        for segment in self
-            .segments
-            .iter()
-            .filter(|one| one.kind != SegmentKind::Gap)
-        {
+        for segment in self.segments.iter().filter(|one| one.has_entries()) {
             if segment.before.is_linked()
                 || segment.before.index > end
                 || segment.last() <= start.index
@@ -268,6 +272,13 @@ impl Timeline {
         ends.max().or(self.bases.first().map(|base| base.point))
     }
 
+    /// The clusters that were first followed after this history had ended.
+    pub(crate) fn later_clusters(&self) -> Vec<Uuid> {
+        let end = self.tip().map_or(0, |tip| tip.index);
+        let since_end = self.successors.iter().filter(|next| next.index >= end);
+        since_end.map(|next| next.cluster).collect()
+    }
+
     /// The uploads after an index of which there is only the mark that the cluster did not supply them.
     pub(crate) fn gone_after(&self, index: u64) -> Vec<UploadedFile> {
         let uploads = self
@@ -335,7 +346,7 @@ fn continuations(segments: &[Segment]) -> HashMap<Point, Continuation> {
 
     // Backwards, so that the way on from each segment's end is known already.
     for (at, segment) in segments.iter().enumerate().rev() {
-        if segment.kind == SegmentKind::Gap || !segment.end.is_linked() {
+        if !segment.has_entries() || !segment.end.is_linked() {
             continue;
         }
 

@@ -22,6 +22,16 @@ use crate::{Archive, ArchiveError, Choice, Goal};
 struct Moment {
     state: State,
     deleted: BTreeSet<Name>,
+    /// The state after the first of these deletions.
+    after: State,
+}
+
+impl Moment {
+    /// Whether the journal of a later state has the deletion too.
+    fn is_recorded_in(&self, later: &State) -> bool {
+        let own = self.after.audit.journal().entries_from(0).last();
+        own.is_some_and(|own| later.audit.journal().entries_from(own.0).next() == Some(own))
+    }
 }
 
 /// One chain that was searched, and the plans that come from it.
@@ -105,7 +115,9 @@ impl<'a> Undeletions<'a> {
         } else {
             Goal::Index(next_base)
         };
-        let (moments, mut source) =
+        let last = self.archive.catalog.last_of(chain.history.cluster);
+        let is_rolled_back = last.is_some_and(|last| last.history != chain.history);
+        let (mut moments, mut source) =
             scan(self.archive, chain, goal, search.since).map_err(failed)?;
         let Replay {
             state: end,
@@ -114,15 +126,22 @@ impl<'a> Undeletions<'a> {
             ..
         } = &source.replay;
         let is_newest = search.newest.is_none();
-        search.newest.get_or_insert_with(|| end.clone());
+        let newest = search.newest.get_or_insert_with(|| end.clone());
+
+        // Nothing says where the cluster's disks went back to, and it lacks the deletions after that.
+        moments.retain(|moment| !is_rolled_back || moment.is_recorded_in(newest));
 
         let mut chosen = Vec::new();
-        for Moment { state, deleted } in moments.into_iter().rev() {
+        for Moment { state, deleted, .. } in moments.into_iter().rev() {
             chosen.push((search.take(&state, domain, Some(&deleted))?, state));
         }
 
         // What still exists at the end may have been deleted in a gap, or after the end of the archive.
-        if is_newest || ends_period && search.since.is_none_or(|since| since <= point.time) {
+        if is_newest
+            || ends_period
+                && !is_rolled_back
+                && search.since.is_none_or(|since| since <= point.time)
+        {
             chosen.insert(0, (search.take(end, domain, None)?, end.clone()));
         }
 
@@ -316,6 +335,7 @@ fn scan(
             None => moments.push(Moment {
                 state: before,
                 deleted,
+                after: state.clone(),
             }),
         }
         is_in_series = true;

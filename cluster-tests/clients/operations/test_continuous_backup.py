@@ -278,12 +278,16 @@ def test_a_return_to_a_disk_snapshot_begins_a_history_and_a_compaction_does_not(
     follower = cleanup.enter_context(BackupFollower(archive, [node], backup_key(node)))
     archive.wait_for_bases()
     eventually(lambda: get(node, "/backup/followers")["followers"], "the follower's report")
+    for name in ("ann", "bob"):
+        create_user(node, name)
+    succeeds(node.api("DELETE", "/users/ann"))
     cli_output(node, "cluster", "compact")
     node.halt()
     shutil.copytree(node.data, tmp_path / "snapshot")
 
     node.resume()
     create_group(node, "Abandoned")
+    succeeds(node.api("DELETE", "/users/bob"))
     archive.catch_up(node)
     follower.kill()
     crash(node)
@@ -300,6 +304,7 @@ def test_a_return_to_a_disk_snapshot_begins_a_history_and_a_compaction_does_not(
 
     report = archive.verify("--replay")
     assert ([period["history"] for period in report["periods"]], report["gaps"], report["problems"]) == ([1, 2], [], [])
+    assert "To undelete: 1 user." in archive.run("backup undelete", "--missing", node=node, check=True).stdout
     for options, expected in (((), "Real"), (("--history", 1), "Abandoned")):
         with archive.restored(*options) as (restored, _):
             assert groups(restored) == {expected}
@@ -454,10 +459,12 @@ def test_a_restore_to_an_earlier_point_lists_what_it_undoes(mistakes, option):
 
 def test_a_restore_lists_the_restrictions_of_groups_and_rooms(cleanup, tmp_path):
     node, archive = standalone(cleanup), Archive(tmp_path / "archive")
-    create_user(node, "bob")
+    for name in ("bob", "eve"):
+        create_user(node, name)
     for command in ("group create Banned", "group create Denied", "group create Later", "room create lobby --outcast-group=Banned"):
         cli_output(node, *command.split())
-    succeeds(node.api("POST", "/chatrooms/lobby/admins/bob"))
+    for path in ("/chatrooms/lobby/admins/bob", "/chatrooms/lobby/outcasts/eve", "/users/eve/groups/Denied"):
+        succeeds(node.api("POST", path))
     succeeds(call(node, "POST", "/communication-rules", json={"action": "deny", "from": "group:Denied", "to": "guests"}))
 
     with BackupFollower(archive, [node], backup_key(node)):
@@ -469,6 +476,8 @@ def test_a_restore_lists_the_restrictions_of_groups_and_rooms(cleanup, tmp_path)
             succeeds(node.api("POST", f"/users/admin/groups/{group}"))
         stricter = {"membersOnly": True, "moderated": True, "password": "secret", "groupAffiliations": {"Later": "outcast"}}
         succeeds(call(node, "PATCH", "/rooms/lobby", json=stricter | {"affiliations": {jid("bob"): "member"}}))
+        for old, new in (("bob", "robert"), ("eve", "eva")):
+            succeeds(node.api("PUT", f"/users/{old}", json={"username": new}))
         archive.catch_up(node)
 
     with archive.restored("--to-index", index) as (_, output):

@@ -73,6 +73,9 @@ fn expired_of(timeline: &Timeline, cutoff: Timestamp, protected: Option<&Base>) 
         .iter()
         .filter(|file| file.index <= last_expired_index);
     keys.extend(files.map(|file| file.key(history)));
+
+    let successors = timeline.successors.iter().filter(|_| kept.is_empty());
+    keys.extend(successors.map(|successor| successor.key(history)));
     keys
 }
 

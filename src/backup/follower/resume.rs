@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use hearth_raft::backup::{BackupHeader, LogBatch};
+use uuid::Uuid;
 
 use super::Follower;
 use super::base::DURING_ELECTION;
@@ -10,7 +11,7 @@ use super::check::CheckedChain;
 use super::cursor::{Cursor, allows_links, read_log};
 use super::status::Activity;
 use crate::marker::Marker;
-use crate::names::{History, Point, Segment, SegmentKind};
+use crate::names::{History, Point, Segment, SegmentKind, Successor};
 use crate::timeline::Timeline;
 use crate::{Archive, ArchiveError, BoxError, Catalog};
 
@@ -70,6 +71,7 @@ impl Follower {
 
         let Some((timeline, tip)) = timeline.and_then(|timeline| Some((timeline, timeline.tip()?)))
         else {
+            self.mark_as_last(&catalog, end.cluster)?;
             return Ok(self.begin_chain(history, marker, &Break::NewCluster));
         };
 
@@ -118,6 +120,18 @@ impl Follower {
 
         self.announce(&cursor);
         Ok(cursor)
+    }
+
+    fn mark_as_last(&self, catalog: &Catalog, cluster: Uuid) -> Result<(), ArchiveError> {
+        for earlier in catalog.timelines() {
+            if let Some(Point { index, .. }) = earlier.tip()
+                && !earlier.later_clusters().contains(&cluster)
+            {
+                self.writer
+                    .write_empty(&Successor { index, cluster }.key(earlier.history))?;
+            }
+        }
+        Ok(())
     }
 
     fn announce(&self, cursor: &Cursor) {

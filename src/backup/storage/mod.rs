@@ -72,6 +72,11 @@ impl Target {
         let invalid = |reason: &dyn fmt::Display| ArchiveError::file(&text, reason);
 
         if let Some(location) = text.strip_prefix(S3_SCHEME) {
+            if has_key(location) {
+                let reason = "the URL must not contain a key; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
+                return Err(ArchiveError::file("the target", reason));
+            }
+
             let bucket = s3::S3::from_environment(location).map_err(|error| invalid(&error))?;
             return Ok(Self::new(text.trim_end_matches('/'), bucket));
         }
@@ -144,4 +149,10 @@ impl fmt::Display for Target {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.name)
     }
+}
+
+/// As in `key:secret@bucket`, where the secret may contain slashes.
+fn has_key(location: &str) -> bool {
+    let first = location.split('/').next().unwrap_or_default();
+    first.contains('@') || first.contains(':') && location.contains('@')
 }

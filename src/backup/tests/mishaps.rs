@@ -1,15 +1,17 @@
 //! One example of each thing that can go wrong with a target, a disk or a clock.
 
 use std::fs;
+use std::time::Duration;
 
 use hearth_base::clock::{DAY, Timestamp};
 use hearth_base::formats::NEWEST;
 use hearth_state::files::FileHash;
+use uuid::Uuid;
 
 use super::Site;
 use super::examples::{followed, next_day};
 use crate::marker::{self, Marker};
-use crate::{Follower, Goal, verify};
+use crate::{Follower, Goal, undone_by, verify};
 
 fn assert_latest_is_restored(site: &Site) {
     let (_, contents) = site.restore(Goal::Latest).unwrap();
@@ -47,9 +49,45 @@ fn a_rollback_begins_a_history_that_wins_although_its_index_and_time_are_lower()
     assert_latest_is_restored(&site);
 
     let mut options = site.options(Goal::Latest);
+    let (restoration, _) = site.restore_with(&options).unwrap();
+    assert_eq!(undone_by(&site.archive(), &restoration).unwrap(), [""; 0]);
+
     options.choice.history = Some(1);
     assert_eq!(site.restore_with(&options).unwrap().1, abandoned_contents);
     assert_eq!(verify(&site.archive(), true).unwrap().problems, [""; 0]);
+}
+
+#[test]
+fn a_restored_cluster_is_the_latest_although_its_clock_is_behind() {
+    for behind in [DAY, Duration::from_secs(3)] {
+        let (site, mut follower) = followed();
+        let successor = Uuid::from_u128(2);
+        let mut cluster = site.cluster.lock();
+        cluster.now = cluster.now.earlier(behind);
+        cluster.rewind(3, successor);
+        drop(cluster);
+        follower.catch_up();
+
+        let (restoration, _) = site.restore_with(&site.options(Goal::Latest)).unwrap();
+        assert_eq!(restoration.point().cluster, successor);
+        assert_eq!(undone_by(&site.archive(), &restoration).unwrap(), [""; 0]);
+    }
+}
+
+#[test]
+fn what_follows_a_hole_is_not_called_harmless() {
+    let (site, _) = followed();
+    fs::remove_file(&site.files("/log/")[1]).unwrap();
+    let reached = site.archive().catalog.periods()[0].last_index;
+
+    let (restoration, _) = site
+        .restore_with(&site.options(Goal::Index(reached)))
+        .unwrap();
+    let [line] = undone_by(&site.archive(), &restoration)
+        .unwrap()
+        .try_into()
+        .unwrap();
+    assert!(line.ends_with("cannot be listed"), "{line}");
 }
 
 #[test]
@@ -86,11 +124,15 @@ fn before_format_7_the_files_stay_as_release_0_6_names_them_and_a_rollback_is_re
 
 #[test]
 fn a_hole_is_reported_and_filled_from_the_cluster() {
-    for folder in ["/log/", "/files/"] {
+    for (folder, is_emptied) in [("/log/", false), ("/log/", true), ("/files/", false)] {
         let (site, mut follower) = followed();
         site.cluster.lock().upload();
         follower.step();
-        fs::remove_file(site.files(folder).pop().unwrap()).unwrap();
+        let newest = site.files(folder).pop().unwrap();
+        match is_emptied {
+            true => fs::write(newest, "").unwrap(),
+            false => fs::remove_file(newest).unwrap(),
+        }
         let reached = site.cluster.lock().state.index - 1;
         site.cluster.lock().upload();
 

@@ -18,7 +18,7 @@ use object_store::client::{
     HttpResponseBody, HttpService,
 };
 use object_store::{ClientConfigKey, ClientOptions};
-use ureq::http::{Method, Request};
+use ureq::http::{Method, Request, Uri};
 use ureq::tls::{RootCerts, TlsConfig};
 use ureq::{Agent, BodyReader, Proxy, Timeout};
 
@@ -104,6 +104,7 @@ enum Contact {
 impl HttpService for Client {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
         let (head, body) = request.into_parts();
+        let server = server_of(&head.uri);
         let is_download = head.method == Method::GET && head.uri.query().is_none();
 
         let sent = match head.method {
@@ -113,13 +114,17 @@ impl HttpService for Client {
             }
             _ => self.agent.run(Request::from_parts(head, ())),
         };
-        let (head, body) = sent.map_err(|error| self.classify(error))?.into_parts();
+        let (head, body) = sent
+            .map_err(|error| self.classify(&server, &error))?
+            .into_parts();
         *self.contact.lock() = Contact::Working;
 
         let mut reader = body.into_reader();
         let start = read_chunk(&mut reader, DOCUMENT_BYTES_MAX)?;
         let body = match start.len() < DOCUMENT_BYTES_MAX {
-            _ if !head.status.is_success() => summarize_error(&start).into(),
+            _ if !head.status.is_success() => {
+                format!("{} (from {server})", summarize_error(&start)).into()
+            }
             true => start.into(),
             false if is_download => stream_rest(start, reader),
             false => {
@@ -134,11 +139,11 @@ impl HttpService for Client {
 impl Client {
     /// The kind decides whether the library retries. A server that has never been reached is more likely misconfigured than
     /// busy, so that is reported at once.
-    fn classify(&self, error: ureq::Error) -> HttpError {
+    fn classify(&self, server: &str, error: &ureq::Error) -> HttpError {
         use io::ErrorKind::{ConnectionRefused, HostUnreachable, InvalidData, NetworkUnreachable};
         use ureq::Error::{BadUri, ConnectionFailed, HostNotFound, Http, Io, Rustls, Tls};
 
-        let is_unreachable = match &error {
+        let is_unreachable = match error {
             HostNotFound | ConnectionFailed | Rustls(_) | Tls(_) => true,
             ureq::Error::Timeout(phase) => matches!(phase, Timeout::Resolve | Timeout::Connect),
             Io(error) => matches!(
@@ -158,17 +163,28 @@ impl Client {
             }
         };
 
+        let named = io::Error::other(format!("{server}: {error}"));
         match error {
             // Their messages can have the URL, and so a token.
             BadUri(_) | Http(_) => {
                 let error = io::Error::other("an `AWS_*` variable is not a valid URL");
                 HttpError::new(HttpErrorKind::InvalidRequest, error)
             }
-            _ if gives_up => HttpError::new(HttpErrorKind::Unknown, error),
+            _ if gives_up => HttpError::new(HttpErrorKind::Unknown, named),
             // Every request that Hearth makes can be repeated.
-            _ => HttpError::new(HttpErrorKind::Request, error),
+            _ => HttpError::new(HttpErrorKind::Request, named),
         }
     }
+}
+
+/// Tells the bucket's server from one that gives credentials. The rest of a URL can have secrets.
+fn server_of(url: &Uri) -> String {
+    let scheme = url.scheme_str().unwrap_or_default();
+    let authority = url.authority().map_or("", |authority| authority.as_str());
+    format!(
+        "{scheme}://{}",
+        authority.rsplit('@').next().unwrap_or_default()
+    )
 }
 
 /// Shorter than `bytes` only at the end.

@@ -216,6 +216,30 @@ fn an_incomplete_or_invalid_configuration_is_refused_without_a_request() {
 }
 
 #[test]
+fn a_key_in_the_url_is_refused_and_not_shown() {
+    for url in ["s3://me:secret@bucket/a", "s3://me:secret/1@bucket"] {
+        let error = crate::Target::open(url.as_ref()).err().unwrap().to_string();
+        assert!(
+            error.contains("must not contain a key") && !error.contains("secret"),
+            "{error}"
+        );
+    }
+}
+
+#[test]
+fn the_same_url_at_another_endpoint_is_another_archive() {
+    let id = |endpoint| {
+        let (s3, _) = open("bucket", &[KEY[0], KEY[1], ("AWS_ENDPOINT_URL", endpoint)]);
+        let target = crate::Target::new("s3://bucket", s3.unwrap());
+        crate::marker::Marker::expected(None, &target, "s3://bucket", Uuid::nil())
+            .unwrap()
+            .id
+    };
+
+    assert_ne!(id("http://one.test"), id("http://other.test"));
+}
+
+#[test]
 fn the_variables_and_the_location_give_the_url() {
     let endpoints = [
         ("AWS_ENDPOINT_URL", "http://all.test"),
@@ -278,7 +302,9 @@ fn an_error_has_the_servers_reason_and_no_token() {
     let error = s3.unwrap().open("denied").err().unwrap().to_string();
 
     assert!(
-        error.ends_with("403 Forbidden: SignatureDoesNotMatch: Check the key"),
+        error.contains(
+            "403 Forbidden: SignatureDoesNotMatch: Check the key (from http://127.0.0.1:"
+        ) && !error.contains("role-token"),
         "{error}"
     );
 }

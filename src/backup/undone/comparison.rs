@@ -1,109 +1,47 @@
-//! Lists what a restore to an earlier point undoes, and an operator may have to do again: erasures, lockouts and revocations.
+//! The restrictions that a later state has, and a restored one lacks. Accounts have the names of the restored one.
 //!
-//! It compares two states instead of reading the entries between them, so it also sees across a gap in the log. What counts as a
-//! restriction is [defined](restrictive) for undeletions too. Only rights and credentials, which those never return, are added here.
+//! What counts as a restriction is [defined](restrictive) for undeletions too. Only rights and credentials, which those never
+//! return, are added here.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
-use hearth_base::jid::{BareJid, Domain, Localpart};
+use hearth_base::jid::{Domain, Localpart};
 use hearth_service::archive::ArchiveIds;
 use hearth_service::properties::API_SECRET;
 use hearth_service::undelete::is_excluded_from_sso;
 use hearth_state::affiliations::{Affiliate, Affiliation};
+use hearth_state::blocks::Peer;
+use hearth_state::communication_rules::{Party, Rule};
 use hearth_state::groups::PresumedGroup;
 use hearth_state::pubsub::{self, Host};
 use hearth_state::rosters::Subscription;
+use hearth_state::undeletions::Digest;
 use hearth_state::undeletions::restrictive::{self, Restriction};
-use hearth_state::undeletions::{Change, Digest, Name};
 use hearth_state::users::User;
 use hearth_state::{State, Table};
 
-use crate::replay::{Replay, descends_from};
-use crate::timeline::{Chain, Timeline};
-use crate::{Archive, ArchiveError, Goal, Restoration};
+use super::fates::Fates;
 
 /// How many ids of messages a line has.
 const NAMED_MESSAGES_MAX: usize = 100;
 
-/// One line for each restriction that the restored state lacks, and that any cluster of the archive has imposed later.
-///
-/// # Errors
-/// A later state cannot be read.
-pub fn undone_by(
-    archive: &Archive,
-    restoration: &Restoration,
-) -> Result<Vec<String>, ArchiveError> {
-    let Replay {
-        history,
-        state: restored,
-        domain,
-        point,
-        ..
-    } = &restoration.replay;
-    let mut undone = Vec::new();
-
-    for timeline in archive.catalog.timelines_by_age().into_iter().rev() {
-        let is_later = |chain: &Chain| match chain.history == *history {
-            true => chain.end().index > point.index,
-            false => chain.end_time() > point.time,
-        };
-        let Some(chain) = timeline.newest_chain().filter(is_later) else {
-            continue;
-        };
-
-        let latest = latest_state(archive, timeline, &chain)?;
-        if descends_from(&latest, restored) {
-            undone.extend(compare(restored, &latest, domain));
-        } else if let Some(oldest) = timeline.bases.first() {
-            // It has branched off earlier, so what it has never had would look deleted.
-            let first = Replay::state_at(
-                archive,
-                &timeline.chain(oldest),
-                Goal::Index(oldest.point.index),
-            )?;
-            undone.extend(compare(&first.state, &latest, domain));
-        }
-    }
-
-    let mut seen = HashSet::new();
-    undone.retain(|line| seen.insert(line.clone()));
-    Ok(undone)
-}
-
-/// If the base of the newest chain is damaged, an older one may do.
-fn latest_state(
-    archive: &Archive,
-    timeline: &Timeline,
-    newest: &Chain,
-) -> Result<State, ArchiveError> {
-    let replay =
-        |chain: &Chain| Replay::state_at(archive, chain, Goal::Latest).map(|replay| replay.state);
-
-    replay(newest).or_else(
-        |error| match (&error, timeline.furthest(&timeline.bases).get(1)) {
-            (ArchiveError::File { .. }, Some(older)) => {
-                replay(&timeline.chain(older)).map_err(|_| error)
-            }
-            _ => Err(error),
-        },
-    )
-}
-
 pub(crate) fn compare(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
-    let mut undone = accounts(restored, latest, domain);
+    let fates = Fates::since(restored, latest, domain);
+
+    let mut undone = accounts(restored, latest, &fates, domain);
     undone.extend(credentials(restored, latest));
-    undone.extend(groups(restored, latest, domain));
-    undone.extend(rooms(restored, latest, domain));
-    undone.extend(nodes(restored, latest));
+    undone.extend(groups(restored, latest, &fates));
+    undone.extend(rooms(restored, latest, &fates));
+    undone.extend(nodes(restored, latest, &fates));
     undone.extend(deletions(restored, latest));
+    undone.extend(rules(restored, latest, &fates));
     undone.extend(removed_messages(restored, latest));
     undone
 }
 
-fn accounts(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
-    let fates = Fates::since(restored, latest, domain);
+fn accounts(restored: &State, latest: &State, fates: &Fates, domain: &Domain) -> Vec<String> {
     // An account that was already deleted can be undeleted in order to erase it.
     let erased = fates
         .erased
@@ -118,24 +56,14 @@ fn accounts(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
     };
 
     for (name, user) in restored.users.after(None) {
-        let later_name = fates.renamed.get(name).unwrap_or(name);
-        let later = latest
-            .users
-            .get(later_name)
-            .filter(|later| later.created == user.created);
-
-        match later {
+        let later_name = fates.later_name(name);
+        match later_name.and_then(|name| Some((latest, name, &**latest.users.get(name)?))) {
             _ if fates.erased.contains(name) => {}
             None => undone.push(format!("the {deletion} of the account {name}")),
             Some(later) => {
-                let changes =
-                    restrictions((restored, name, user), (latest, later_name, later), domain);
+                let changes = restrictions((restored, name, user), later, domain);
                 undone.extend(changes.map(|change| format!("{change} of the account {name}")));
-                undone.extend(contacts(
-                    (restored, name, user),
-                    (latest, later_name, later),
-                    domain,
-                ));
+                undone.extend(contacts((restored, name, user), later, fates));
             }
         }
     }
@@ -160,21 +88,18 @@ fn credentials(restored: &State, latest: &State) -> Vec<String> {
     undone
 }
 
-/// An account that is deleted or renamed leaves everything under its old name, which is no removal.
-fn remains(jid: &BareJid, latest: &State, domain: &Domain) -> bool {
-    jid.local_user(domain)
-        .is_none_or(|name| latest.users.contains(&name))
-}
-
-fn groups(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
+fn groups(restored: &State, latest: &State, fates: &Fates) -> Vec<String> {
     let mut undone = Vec::new();
 
     for (name, later) in latest.groups.iter() {
         let before = restored.groups.get(name);
 
         let members = before.into_iter().flat_map(|group| group.members());
-        let removed =
-            members.filter(|jid| later.role(jid).is_none() && remains(jid, latest, domain));
+        let removed = members.filter(|jid| {
+            fates
+                .later_jid(jid)
+                .is_some_and(|jid| later.role(&jid).is_none())
+        });
         undone.extend(removed.map(|jid| format!("the removal of {jid} from the group {name}")));
 
         let has_audience = |viewers: &Arc<str>| {
@@ -191,8 +116,9 @@ fn groups(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
 
         let group = PresumedGroup::Named(name.clone());
         if latest.rooms.restricts(&group) || latest.communication_rules.restricts(&group) {
-            let is_new = |jid: &&BareJid| before.is_none_or(|group| group.role(jid).is_none());
-            undone.extend(later.members().filter(is_new).map(|jid| {
+            let members = later.members().map(|jid| fates.earlier_jid(jid));
+            let added = members.filter(|jid| before.is_none_or(|group| group.role(jid).is_none()));
+            undone.extend(added.map(|jid| {
                 format!("the addition of {jid} to the banned or restricted group {name}")
             }));
         }
@@ -200,7 +126,7 @@ fn groups(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
     undone
 }
 
-fn rooms(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
+fn rooms(restored: &State, latest: &State, fates: &Fates) -> Vec<String> {
     let named = |affiliate: &Affiliate| match affiliate {
         Affiliate::User(jid) => jid.to_string(),
         Affiliate::Group(name) => format!("the group {name}"),
@@ -208,7 +134,8 @@ fn rooms(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
     let mut undone = Vec::new();
 
     for (address, room) in restored.rooms.iter() {
-        let Some(later) = latest.rooms.get(&address.service, &address.room) else {
+        let later = latest.rooms.get(&address.service, &address.room);
+        let Some(later) = later.filter(|later| later.since == room.since) else {
             continue;
         };
         let before = &room.affiliations;
@@ -216,24 +143,31 @@ fn rooms(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
         let address = address.jid();
 
         for banned in after.list(Affiliation::Outcast) {
-            if before.of(banned) != Some(Affiliation::Outcast) {
-                let banned = named(banned);
-                undone.push(format!("the ban of {banned} from the room {address}"));
+            let banned = match banned {
+                Affiliate::User(jid) => Affiliate::User(fates.earlier_jid(jid)),
+                group => group.clone(),
+            };
+            if before.of(&banned) != Some(Affiliation::Outcast) {
+                undone.push(format!(
+                    "the ban of {} from the room {address}",
+                    named(&banned)
+                ));
             }
         }
 
         for (affiliate, affiliation) in before.in_order() {
-            let has_left =
-                matches!(affiliate, Affiliate::User(jid) if !remains(jid, latest, domain));
-            let Some(granted) = restrictive::granted_by(affiliation)
-                .next()
-                .filter(|_| !has_left)
+            let remaining = match affiliate {
+                Affiliate::User(jid) => fates.later_jid(jid).map(Affiliate::User),
+                group => Some(group.clone()),
+            };
+            let Some((remaining, granted)) =
+                remaining.zip(restrictive::granted_by(affiliation).next())
             else {
                 continue;
             };
 
             let named = named(affiliate);
-            match after.of(affiliate) {
+            match after.of(&remaining) {
                 None => undone.push(format!("the removal of {named} from the room {address}")),
                 Some(Affiliation::Outcast) => {}
                 Some(now) if restrictive::granted_by(now).any(|rank| rank == granted) => {}
@@ -256,35 +190,67 @@ fn rooms(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
     undone
 }
 
-fn nodes(restored: &State, latest: &State) -> Vec<String> {
+fn nodes(restored: &State, latest: &State, fates: &Fates) -> Vec<String> {
     let access = |node| restrictive::access_to(Digest::pubsub_service(), node);
     let mut undone = Vec::new();
 
     for (address, node) in restored.pubsub.iter() {
+        let mut later_address = address.clone();
+        let mut name = format!("the PubSub node {}", address.node);
+        match &address.host {
+            Host::Service => {}
+            // Its nodes follow the room's own affiliations, and end with it.
+            Host::Room(_) => continue,
+            Host::Account(owner) => {
+                let Some(later) = fates.later_name(owner) else {
+                    continue;
+                };
+                later_address.host = Host::Account(later.clone());
+                name += &format!(" of the account {owner}");
+            }
+        }
+
         let Some(later) = latest
             .pubsub
-            .get(&address)
+            .get(&later_address)
             .filter(|later| later.created == node.created)
         else {
+            undone.push(format!("the deletion of {name}"));
             continue;
         };
 
-        let has_lost_grant = node.affiliations().any(|(jid, role)| {
-            role != pubsub::Affiliation::Outcast
-                && !later.affiliations().any(|own| own == (jid, role))
+        let roles = BTreeMap::from_iter(later.affiliations());
+        let mut grants = node
+            .affiliations()
+            .filter(|(_, role)| *role != pubsub::Affiliation::Outcast);
+        let has_lost_grant = grants.any(|(jid, role)| {
+            fates
+                .later_jid(jid)
+                .is_some_and(|jid| roles.get(&jid) != Some(&role))
         });
         if has_lost_grant || access(later) != access(node) {
-            let host = match &address.host {
-                Host::Account(name) => format!(" of the account {name}"),
-                Host::Service | Host::Room(_) => String::new(),
-            };
-            undone.push(format!(
-                "the change of access to the PubSub node {}{host}",
-                address.node
-            ));
+            undone.push(format!("the change of access to {name}"));
         }
     }
     undone
+}
+
+fn rules(restored: &State, latest: &State, fates: &Fates) -> Option<String> {
+    let earlier = |party: &Party| match party {
+        Party::User(jid) => Party::User(fates.earlier_jid(jid)),
+        other => other.clone(),
+    };
+    let later = latest.communication_rules.list().iter().map(|(id, rule)| {
+        let rule = Rule {
+            from: earlier(&rule.from),
+            to: earlier(&rule.to),
+            ..Rule::clone(rule)
+        };
+        (*id, Arc::new(rule))
+    });
+
+    let is_unchanged = later.eq(restored.communication_rules.list().iter().cloned());
+    (!is_unchanged).then(|| "a change of the communication rules".to_owned())
 }
 
 /// What returns although it may give access or leak data.
@@ -294,7 +260,8 @@ fn deletions(restored: &State, latest: &State) -> Vec<String> {
         Vec::from_iter(groups.map(|name| format!("the deletion or renaming of the group {name}")));
 
     for (address, room) in restored.rooms.iter() {
-        if room.settings.persistent && latest.rooms.get(&address.service, &address.room).is_none() {
+        let later = latest.rooms.get(&address.service, &address.room);
+        if room.settings.persistent && later.is_none_or(|later| later.since != room.since) {
             undone.push(format!("the deletion of the room {}", address.jid()));
         }
     }
@@ -310,10 +277,6 @@ fn deletions(restored: &State, latest: &State) -> Vec<String> {
         .iter()
         .filter(|(_, file)| latest.files.with_id(&file.id).is_none());
     undone.extend(files.map(|(number, _)| format!("the deletion or expiry of the file {number}")));
-
-    if restored.communication_rules.list() != latest.communication_rules.list() {
-        undone.push("a change of the communication rules".to_owned());
-    }
     undone
 }
 
@@ -379,42 +342,49 @@ fn restrictions(
 }
 
 /// The blocks and the cancelled subscriptions of an account.
-fn contacts(before: Account, after: Account, domain: &Domain) -> Vec<String> {
+fn contacts(before: Account, after: Account, fates: &Fates) -> Vec<String> {
     let (restored, name, _) = before;
     let (latest, later_name, _) = after;
     let mut undone = Vec::new();
 
     for (jid, contact) in restored.rosters.of(name) {
-        let later = latest.rosters.contact(later_name, jid);
+        let Some(later_jid) = fates.later_jid(jid) else {
+            continue;
+        };
+        let later = latest.rosters.contact(later_name, &later_jid);
         let subscription = later.map_or(Subscription::None, |later| later.subscription);
         let is_approved = later.is_some_and(|later| later.pre_approved) || subscription.has_from();
 
-        if restrictive::remaining_of(contact, subscription, is_approved) != **contact
-            && remains(jid, latest, domain)
-        {
+        if restrictive::remaining_of(contact, subscription, is_approved) != **contact {
             undone.push(format!(
                 "the end of a subscription between the account {name} and {jid}"
             ));
         }
     }
 
-    let denials = |state: &State, name: &Localpart| {
-        let lists = state
-            .blocks
-            .lists(name)
-            .into_iter()
-            .flat_map(|lists| lists.iter());
-        let items = lists.flat_map(|(_, list)| list.items());
-        BTreeSet::from_iter(
-            items
-                .filter(|item| !item.allows)
-                .map(|item| item.peer.clone()),
-        )
+    let known = BTreeSet::from_iter(denied_by(restored, name));
+    let is_new = |mut peer: Peer| {
+        if let Peer::Jid(jid) = &mut peer {
+            jid.bare = fates.earlier_jid(&jid.bare);
+        }
+        !known.contains(&peer)
     };
-    if !denials(latest, later_name).is_subset(&denials(restored, name)) {
+    if denied_by(latest, later_name).any(is_new) {
         undone.push(format!("a new block by the account {name}"));
     }
     undone
+}
+
+fn denied_by(state: &State, name: &Localpart) -> impl Iterator<Item = Peer> {
+    let lists = state
+        .blocks
+        .lists(name)
+        .into_iter()
+        .flat_map(|lists| lists.iter());
+    let items = lists.flat_map(|(_, list)| list.items());
+    items
+        .filter(|item| !item.allows)
+        .map(|item| item.peer.clone())
 }
 
 fn removed_messages(restored: &State, latest: &State) -> Option<String> {
@@ -452,44 +422,5 @@ fn removed_messages(restored: &State, latest: &State) -> Option<String> {
         (named, more) => Some(format!(
             "the erasure or retraction of the messages {named} and {more} more"
         )),
-    }
-}
-
-/// What the journal says about the accounts of the restored state, by their names in that state.
-#[derive(Default)]
-struct Fates {
-    renamed: HashMap<Localpart, Localpart>,
-    erased: BTreeSet<Localpart>,
-}
-
-impl Fates {
-    fn since(restored: &State, latest: &State, domain: &Domain) -> Self {
-        let known = restored.audit.journal().entries_from(0).last();
-        let changes = latest
-            .audit
-            .journal()
-            .entries_from(known.map_or(0, |(number, _)| number + 1));
-
-        let mut fates = Self::default();
-        let mut original_names = HashMap::new();
-        let mut deleted = HashMap::new();
-        for (_, entry) in changes {
-            match &entry.change {
-                Change::Renamed(Name::User(from), Name::User(to)) => {
-                    let original = original_names.remove(from).unwrap_or_else(|| from.clone());
-                    fates.renamed.insert(original.clone(), to.clone());
-                    original_names.insert(to.clone(), original);
-                }
-                Change::Deleted(name @ Name::User(user)) => {
-                    let original = original_names.remove(user).unwrap_or_else(|| user.clone());
-                    deleted.insert(name.digest(domain), original);
-                }
-                Change::Tombstone(item, part) if part.is_erasure => {
-                    fates.erased.extend(deleted.remove(item))
-                }
-                _ => {}
-            }
-        }
-        fates
     }
 }
