@@ -55,6 +55,7 @@ NOT_RUN = {
     "hearth oidc check": ("needs an OpenID Connect provider", "clients/auth/test_oidc.py"),
     "hearth federation check": ("needs another server", "clients/federation/test_federation_operation.py"),
     "hearth message (edit|retract) helpdesk": ("needs the id of a message", None),
+    "hearth backup list": ("needs a backup archive", "clients/operations/test_continuous_backup.py"),
     "hearth watch": ("runs until it is stopped", None),
     "pg_dump": ("needs Openfire's database", None),
     "hearth webhook take-over": ("needs the id of a webhook", "clients/api/test_ownership.py"),

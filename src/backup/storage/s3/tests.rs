@@ -23,6 +23,8 @@ const ROLE_XML: &str = "<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIde
 const DENIAL: &str = "<Error><Code>SignatureDoesNotMatch</Code><Message>Check the key</Message>\
     <CanonicalRequest>x-amz-security-token:role-token</CanonicalRequest></Error>";
 
+type Variables<'v> = &'v [(&'v str, &'v str)];
+
 /// Each request as the library has made it: the method, the URL and the headers.
 type Requests = Arc<Mutex<Vec<String>>>;
 
@@ -118,7 +120,7 @@ fn each_source_of_credentials_signs_the_requests() {
     std::fs::write(&token, "file-token").unwrap();
     let token = token.path().to_str().unwrap();
 
-    let sources: [(&[(&str, &str)], &str); 5] = [
+    let sources: [(Variables, &str); 5] = [
         (
             &[
                 ("AWS_WEB_IDENTITY_TOKEN_FILE", token),
@@ -179,7 +181,7 @@ fn a_key_wins_over_a_role() {
 
 #[test]
 fn an_incomplete_or_invalid_configuration_is_refused_without_a_request() {
-    let cases: [(&str, &[(&str, &str)], &str); 7] = [
+    let cases: [(&str, Variables, &str); 7] = [
         ("bucket", &[KEY[0]], "AWS_SECRET_ACCESS_KEY"),
         (
             "bucket",
@@ -249,7 +251,7 @@ fn the_variables_and_the_location_give_the_url() {
         ("AWS_DEFAULT_REGION", "default"),
         ("AWS_REGION", "eu-central-1"),
     ];
-    let cases: [(&str, &[(&str, &str)], &str); 6] = [
+    let cases: [(&str, Variables, &str); 6] = [
         (
             "bucket",
             &[("AWS_ENDPOINT", "http://other.test")],
