@@ -186,7 +186,7 @@ impl Catalog {
             return Err(self.unreachable(match (choice.cluster, choice.history) {
                 (None, None) => "the archive is empty".to_owned(),
                 (Some(cluster), None) => format!("the archive has nothing of cluster {cluster}"),
-                (_, Some(number)) => format!("the archive has no such history {number}"),
+                (_, Some(number)) => format!("the archive has nothing for --history {number}"),
             }));
         };
 

@@ -58,6 +58,7 @@ EXCEPTIONS = [
     Excepted("hearth restore", "--resend-queued", IGNORED, "without federation, the backup has no stanzas for other servers"),
     Excepted("hearth import", "--security-xml", NEVER_ACCEPTED, "the dump has no encrypted passwords, so only an invalid file is tried"),
     Excepted("hearth restore, hearth backup undelete", "--cluster", NEVER_ACCEPTED, "the archive has one cluster, so only an unknown id is tried"),
+    Excepted("hearth backup list", "TARGET", NEVER_ACCEPTED, "there is one archive, so only a folder without one is tried beside it"),
     Excepted("hearth restore", "--history", NEVER_ACCEPTED, "the archive has one history, so only an unknown number is tried"),
     Excepted("hearth restore", "--skip-damaged-uploads", IGNORED, "the archive has no damaged upload"),
     Excepted("hearth backup verify", "--replay", IGNORED, "the archive has no second base that could differ from the replay"),

@@ -11,7 +11,8 @@ use hearth_base::telemetry::metrics::catalog;
 use super::users;
 
 /// Metrics that only a leader with other nodes has, or a cluster with findings, zones, webhooks or components.
-const CONDITIONAL_METRICS: [&str; 7] = [
+const CONDITIONAL_METRICS: [&str; 8] = [
+    "hearth_backup_follower_failing",
     "hearth_backup_lag_seconds",
     "hearth_health_finding_severity",
     "hearth_cluster_zone_failure_tolerated",

@@ -103,6 +103,9 @@ impl Follower {
         if is_old && is_current {
             let recorded = self.cluster.record_backup(true);
             self.status.record(Activity::Base, &recorded);
+            if recorded.is_err() {
+                self.checks.list_soon();
+            }
         } else if !is_old {
             self.status.clear(Activity::Base);
         }

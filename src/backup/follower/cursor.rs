@@ -107,7 +107,7 @@ impl Cursor {
     /// Stores the log up to the index of a base, and ends a segment there, so that the base can be linked to it.
     pub(super) fn cut_at(&mut self, index: u64, time: Timestamp) -> Result<Point, BoxError> {
         while self.pending.last < index {
-            let batch = self.fetch()?.filter(|batch| batch.last > batch.after);
+            let batch = self.fetch()?.filter(|batch| !batch.entries.is_empty());
             let mut batch = batch.ok_or("the log does not lead to it")?;
             if batch.last > index {
                 batch.split_off(index);
