@@ -187,6 +187,7 @@ def test_a_full_target_is_reported_once_and_delays_only_the_archive(cleanup, tmp
         create_group(node, "Late")
         eventually(lambda: full.hits >= 3 and lag(node, listed["id"]) >= 1, "retries, and a lag")
         eventually(lambda: "No space left on device" in cli_output(node, "backup", "followers"), "the error")
+        eventually(lambda: re.search(r"^hearth_backup_follower_failing\{.*/archive.*\} 1$", metrics_page(node), re.MULTILINE), "the metric")
     assert follower.log().count("No space left on device") == 1
 
     archive.catch_up(node)
