@@ -5,6 +5,8 @@ import signal
 import threading
 import time
 
+import pytest
+
 from harness.cli import run_cli
 from harness.cluster import leader, start_cluster
 from harness.faults import ThreadLimit
@@ -60,6 +62,7 @@ def throttled(node: Node):
         throttler.join()
 
 
+@pytest.mark.timing
 def test_a_leader_with_a_tenth_of_the_cpu_is_named_until_it_hands_over(request):
     nodes = start_cluster()
     for node in nodes:
@@ -67,11 +70,16 @@ def test_a_leader_with_a_tenth_of_the_cpu_is_named_until_it_hands_over(request):
     slow = leader(nodes)
     name, other = node_name(slow), next(node for node in nodes if node is not slow)
 
+    def health_that_names_it() -> dict | None:
+        # On a busy machine, another node can get a warning first.
+        health = overview(other)["health"]
+        return health if health["summary"].startswith(f"Degraded: {name}: the leader gets too little CPU time") else None
+
     with throttled(slow):
-        message = eventually(lambda: finding(other, "cpu").get("message"), "the finding")
-        assert overview(other)["health"]["summary"].startswith(f"Degraded: {name}: the leader gets too little CPU time")
+        health = eventually(health_that_names_it, "the finding")
         assert leader(nodes) is slow
 
+        message = next(one["message"] for one in health["findings"] if (one["check"], one["severity"]) == ("cpu", "degraded"))
         advice = message.split("`")[1].split()
         assert advice[:3] == ["hearth", "cluster", "transfer"]
         assert run_cli(other, *advice[1:], via="url").returncode == 0

@@ -124,4 +124,21 @@ class Namespace:
         eventually(lambda: self.api("PATCH", f"pods/{pod}/status", status).ok, f"the pod {pod}")
 
     def evict(self, pod: str) -> int:
-        return self.api("POST", f"pods/{pod}/eviction", {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod}}).status_code
+        """Keeps the pod until the disruption controller has seen its deletion, as a grace period does.
+
+        The controller knows an evicted pod only by its name. If a new pod has the name by then, it counts as evicted for two minutes.
+        """
+
+        def set_finalizers(*names: str):
+            self.api("PATCH", f"pods/{pod}", {"metadata": {"finalizers": names}}).raise_for_status()
+
+        def is_seen() -> bool:
+            budgets = self.api("GET", "poddisruptionbudgets", group="policy").json()["items"]
+            return all(pod not in budget["status"].get("disruptedPods", {}) for budget in budgets)
+
+        set_finalizers("example.org/grace-period")
+        response = self.api("POST", f"pods/{pod}/eviction", {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod}})
+
+        eventually(is_seen, f"that the disruption controller has seen the eviction of {pod}")
+        set_finalizers()
+        return response.status_code
