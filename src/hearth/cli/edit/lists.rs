@@ -123,10 +123,10 @@ fn names<'o>(object: &'o JsonObject, list: &KeyedList) -> impl Iterator<Item = &
     all.into_iter().flatten().filter_map(Value::as_str)
 }
 
-/// An admin who is listed as a member stays an admin. A banned group stays banned, as it does with a `PUT`.
+/// As with a `PUT`, an admin who is listed as a member stays an admin, but a group is demoted. A banned group stays banned.
 fn outranks(one: &KeyedList, other: &KeyedList) -> bool {
-    if one.names == Names::Groups && one.value == Some(OUTCAST) {
-        return true;
+    if one.names == Names::Groups {
+        return one.value == Some(OUTCAST);
     }
 
     let rank = |list: &KeyedList| RANKS.iter().position(|rank| Some(*rank) == list.value);

@@ -5,6 +5,7 @@ use clap::builder::{PossibleValuesParser, StringValueParser, TypedValueParser};
 use hearth_base::jid::Localpart;
 use hearth_rest::error::ErrorKind;
 use hearth_rest::handlers as api;
+use hearth_state::rooms::AllowPm;
 use serde_json::Value;
 use ureq::http::header;
 
@@ -179,10 +180,16 @@ const OCCUPANTS: &[(&str, &str)] = &[
     ("AFFILIATION", "affiliation"),
 ];
 
-/// The API would read an unknown value as `anyone`.
+/// The API would read an unknown value as `anyone`. An empty one stands for that default.
 const ALLOW_PM: Override = ("/allowPM", |arg| {
-    let values = PossibleValuesParser::new(["anyone", "participants", "moderators", "none"]);
-    arg.value_parser(values.map(|name| name.to_lowercase()))
+    let anyone = clap::builder::PossibleValue::new("anyone").alias("");
+    let values = PossibleValuesParser::new([
+        anyone,
+        "participants".into(),
+        "moderators".into(),
+        "none".into(),
+    ]);
+    arg.value_parser(values.map(|name| AllowPm::from_name(&name).as_str().to_owned()))
         .ignore_case(true)
         .value_name("WHO")
         .help("Who may send private messages")
