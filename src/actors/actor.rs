@@ -91,7 +91,7 @@ impl<C: Collection + Unpin> Handler<Copy<C>> for CollectionActor<C> {
     }
 }
 
-/// Replaces the collection with one from a snapshot.
+/// Replaces the collection with one from a snapshot, or from an atomic change.
 #[derive(Debug)]
 pub(crate) struct Replace<C>(pub C);
 

@@ -12,6 +12,7 @@ use super::mailboxes::Mailboxes;
 use super::pending_batch::{Next, PendingBatch};
 use super::pinned_snapshots::PinnedSnapshots;
 use super::replica::{BatchObserver, FatalError};
+use super::transitions::{Transition, Transitions};
 use super::updates::{LastUpdate, Subscriber, Update, UpdateFilter, Updates};
 
 /// The published state, for readers.
@@ -26,6 +27,7 @@ pub(crate) struct ApplyContext {
     pub last_update: LastUpdate,
     pub views: Views,
     pub pinned_snapshots: PinnedSnapshots,
+    pub transitions: Transitions,
 }
 
 impl ApplyContext {
@@ -36,6 +38,7 @@ impl ApplyContext {
             last_update: LastUpdate::default(),
             views: Views::default(),
             pinned_snapshots: PinnedSnapshots::default(),
+            transitions: Transitions::default(),
         }
     }
 
@@ -95,6 +98,11 @@ impl ApplyContext {
                     self.mailboxes.append(&mut batch).await?;
                     next = Next::Perform(step);
                 }
+                Next::ApplyChange(index) => {
+                    self.mailboxes.append(&mut batch).await?;
+                    Box::pin(self.apply_change(&mut batch, index)).await?;
+                    next = batch.advance();
+                }
                 Next::Pin(index) => {
                     self.mailboxes.append(&mut batch).await?;
                     let state = self.state(&batch, index).await?;
@@ -108,6 +116,30 @@ impl ApplyContext {
                 Next::Fail(error) => return Err(error),
             }
         }
+    }
+
+    /// Applies an atomic change to a copy of the whole state, and gives the actors the collections that it has changed.
+    async fn apply_change(&self, batch: &mut PendingBatch, index: u64) -> Result<(), FatalError> {
+        let mut state = self.state(batch, index).await?;
+        let Some(transaction) = &mut batch.transaction else {
+            return Ok(());
+        };
+
+        let watchers = self.transitions.watching(transaction.request_id());
+        let before = (!watchers.is_empty()).then(|| Arc::new(state.clone()));
+
+        let changed = transaction.apply_change(&mut state);
+        self.mailboxes.replace(&changed, &state).await?;
+        batch.changed.extend(changed);
+
+        if let Some(before) = before {
+            let after = Arc::new(state);
+            let transition = Transition { before, after };
+            for slot in watchers {
+                slot.get_or_init(|| transition.clone());
+            }
+        }
+        Ok(())
     }
 
     /// The state including applied but unpublished changes.
@@ -129,7 +161,8 @@ impl ApplyContext {
     /// Replaces the whole state with `state`.
     pub(crate) async fn replace(&self, state: State) -> Result<(), FatalError> {
         let mut subscriber = self.subscriber.lock().await;
-        self.mailboxes.replace(&state).await?;
+        let all = CollectionId::ALL.iter().copied().collect();
+        self.mailboxes.replace(&all, &state).await?;
 
         let state = Arc::new(state);
         self.last_update.set(state.index);

@@ -19,6 +19,7 @@ use super::apply::{ApplyContext, Views};
 use super::mailboxes::Mailboxes;
 use super::pinned_snapshots::PinnedSnapshots;
 use super::replica::{BatchObserver, FatalError, FrozenState, Replica};
+use super::transitions::Transitions;
 use super::updates::{UpdateFilter, Updates};
 
 /// All actors of this node. Dropping it stops them.
@@ -67,6 +68,10 @@ impl Actors {
     /// The pinned snapshots.
     pub fn pinned_snapshots(&self) -> PinnedSnapshots {
         self.context.pinned_snapshots.clone()
+    }
+
+    pub fn transitions(&self) -> Transitions {
+        self.context.transitions.clone()
     }
 
     /// Returns the current state and the later updates that pass `filter`. There is only one

@@ -17,6 +17,7 @@
 //! pending_batch      the entries that are being applied, as they pass from actor to actor
 //! actor, mailboxes   the actor that holds one collection; the address of every actor
 //! pinned_snapshots   the state at certain log indexes, retained for paginated reads
+//! transitions        the state before and after an atomic change, for its proposer
 //! updates            the event queue to the task that notifies XMPP clients
 //! ```
 
@@ -29,10 +30,12 @@ mod pinned_snapshots;
 mod replica;
 #[cfg(test)]
 mod tests;
+mod transitions;
 mod updates;
 
 pub use apply::Views;
 pub use handle::Actors;
 pub use pinned_snapshots::PinnedSnapshots;
 pub use replica::{Applied, BatchObserver, FatalError, FrozenState, Replica};
+pub use transitions::{Transition, Transitions};
 pub use updates::{LastUpdate, Update, UpdateFilter, Updates};

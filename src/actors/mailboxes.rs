@@ -41,9 +41,11 @@ macro_rules! mailboxes {
                 Ok(())
             }
 
-            /// Replaces all collections with those of `state`.
-            pub(crate) async fn replace(&self, state: &State) -> Result<(), FatalError> {
-                $(self.$module.send(Replace(state.$module.clone())).await.map_err(actor_stopped)?;)*
+            /// Replaces some of the collections with those of `state`.
+            pub(crate) async fn replace(&self, which: &BTreeSet<CollectionId>, state: &State) -> Result<(), FatalError> {
+                $(if which.contains(&CollectionId::$Collection) {
+                    self.$module.send(Replace(state.$module.clone())).await.map_err(actor_stopped)?;
+                })*
                 Ok(())
             }
         }

@@ -28,6 +28,8 @@ pub(crate) enum Next {
     Perform(Step),
     /// Make the outstanding appends, then perform the step.
     AppendBefore(Step),
+    /// Make the outstanding appends, then apply the atomic change of the entry with this index.
+    ApplyChange(u64),
     /// Make the outstanding appends, then pin the state, which is that of this index.
     Pin(u64),
     /// Make the outstanding appends, then publish the state.
@@ -39,7 +41,7 @@ pub(crate) enum Next {
 #[derive(Debug)]
 pub(crate) struct PendingBatch {
     entries: std::vec::IntoIter<(u64, Bytes)>,
-    transaction: Option<Transaction>,
+    pub transaction: Option<Transaction>,
     /// The state before the batch.
     published: Arc<State>,
     /// The entries whose appends are outstanding. They come after those in `applied`.
@@ -113,6 +115,9 @@ impl PendingBatch {
     /// has not changed are answered on the way, from the published state.
     fn next_actor_step(&mut self) -> Option<Next> {
         let transaction = self.transaction.as_mut()?;
+        if transaction.has_change() {
+            return Some(Next::ApplyChange(transaction.cx.index));
+        }
 
         while let Some(step) = transaction.next_step() {
             self.changed.extend(step.changes());

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use hearth_base::jid::{BadJid, BareJid};
 use hearth_base::userref::user_reference;
-use hearth_state::groups::{Command as Group, Definition, Sharing};
+use hearth_state::groups::{Command as Group, Definition, MAX_SHARED_WITH, Sharing};
 use hearth_state::{Command, Refusal, State};
 
 use super::{AuditText, Caller, Invalid, ServiceError};
@@ -20,8 +20,6 @@ pub(crate) const MEMBER_MAX: usize = 100;
 /// The maximum length of a group's display name in rosters, in characters. It is the limit for any
 /// roster group.
 pub(crate) const DISPLAY_NAME_MAX: usize = 255;
-/// The maximum number of other groups that a group can be shared with.
-pub(crate) const SHARED_WITH_MAX: usize = 1000;
 /// How much of a list the audit log shows, in characters.
 const AUDIT_LIST_MAX: usize = 1000;
 
@@ -249,8 +247,8 @@ pub(super) fn check_sharing(name: &str, sharing: &mut Sharing) -> Result<(), Inv
     let is_title = |title: &Arc<str>| !title.trim().is_empty() && **title != *name;
     sharing.display_name = sharing.display_name.take().filter(is_title);
     sharing.with_groups.remove(name);
-    if sharing.with_groups.len() > SHARED_WITH_MAX {
-        let (what, max) = ("groups that see it", SHARED_WITH_MAX);
+    if sharing.with_groups.len() > MAX_SHARED_WITH {
+        let (what, max) = ("groups that see it", MAX_SHARED_WITH);
         let of = name.to_owned();
         return Err(Invalid::TooMany { what, max, of });
     }

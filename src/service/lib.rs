@@ -31,7 +31,7 @@
 //! oidc_settings                the oidc.* properties, which also restrict password logins
 //! feed, webhooks               the change feed and the message feed; webhooks and their delivery
 //! jobs                         bulk jobs
-//! patch, manifest              partial updates; the configuration as documents
+//! patch, manifest              partial updates and atomic changes; the configuration as documents
 //! suggestion                   the nearest name, for an error about a misspelt one
 //! import, csv_import, export   import from other servers, CSV user import, XEP-0227 export
 //! properties                   the catalog of system properties

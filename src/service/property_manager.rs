@@ -12,6 +12,7 @@ use hearth_state::properties::{
 };
 use hearth_state::{Command, Refusal, State};
 
+pub(crate) use self::edits::edit_text;
 use crate::backend::Request;
 use crate::properties::{
     ADMINS, API_SECRET, DOMAIN, LDAP_ALLOW_PLAINTEXT, MASK, exists, is_listed, is_masked,
@@ -154,7 +155,7 @@ impl PropertyManager {
 
     /// Setting the list of administrators for the first time is meant to add some, so the first
     /// administrator is kept in it.
-    fn with_first_admin(&self, key: &str, value: String) -> String {
+    pub(crate) fn with_first_admin(&self, key: &str, value: String) -> String {
         if key != ADMINS.key || value.trim().is_empty() {
             return value;
         }

@@ -33,6 +33,7 @@ use crate::jobs::JobManager;
 use crate::ldap::LdapManager;
 use crate::login_gate::LoginGate;
 use crate::login_tokens::LoginTokenManager;
+use crate::manifest::ManifestManager;
 use crate::messages::MessageManager;
 use crate::oidc::OidcManager;
 use crate::pagination::Paginator;
@@ -84,6 +85,7 @@ pub struct Service {
     pub login_gate: Arc<LoginGate>,
     pub login_tokens: Arc<LoginTokenManager>,
     pub messages: Arc<MessageManager>,
+    pub manifests: Arc<ManifestManager>,
     pub oidc: Arc<OidcManager>,
     pub pagination: Arc<Paginator>,
     pub patches: Arc<PatchManager>,
@@ -141,7 +143,16 @@ impl Service {
         let auth = AuthManager::new(&backend, &ldap, &login_gate)?;
         let oidc = OidcManager::new(&backend, &auth, &login_gate);
         let webhooks = WebhookManager::new(&backend, &feed);
-        let patches = PatchManager::new(&backend, &api_keys, &shared_bookmarks, &users, &webhooks);
+        let patches = PatchManager::new(&backend, &api_keys, &properties, &users, &webhooks);
+        let manifests = ManifestManager::new(
+            &backend,
+            &federation,
+            &groups,
+            &patches,
+            &properties,
+            &rooms,
+            &shared_bookmarks,
+        );
         let jobs = JobManager::new(&backend, &api_keys);
         let backup = BackupManager::new(&backend, &files);
         let undelete = Undeleter::new(&backend, &audit, &archive);
@@ -186,6 +197,7 @@ impl Service {
             messages,
             oidc,
             pagination,
+            manifests,
             patches,
             privacy,
             profiles,

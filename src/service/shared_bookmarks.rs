@@ -31,10 +31,6 @@ pub fn parse_room(text: &str, own: &Domain) -> Result<Address, Invalid> {
         .ok_or_else(|| Invalid::Jid(text.to_owned()))
 }
 
-fn is_for_nobody(bookmark: &Bookmark) -> bool {
-    !bookmark.is_for_everyone && bookmark.groups.is_empty() && bookmark.users.is_empty()
-}
-
 /// Why some of those who have a bookmark cannot join its room. A bookmark grants no access.
 pub fn access_warning(
     state: &State,
@@ -42,7 +38,7 @@ pub fn access_warning(
     jid: &BareJid,
     bookmark: &Bookmark,
 ) -> Option<String> {
-    if is_for_nobody(bookmark) {
+    if bookmark.is_for_nobody() {
         return Some(
             "Nobody has this bookmark, because its groups and users have been deleted.".into(),
         );
@@ -96,15 +92,42 @@ pub(crate) fn check_bookmark(
     ) {
         return Err(Refusal::RoomNotFound(room.jid().to_string()).into());
     }
-    if is_for_nobody(bookmark) {
-        return Err(Invalid::Request(
-            "a shared bookmark must be for groups, for users or for everyone".into(),
-        )
-        .into());
+    if bookmark.is_for_nobody() {
+        return Err(Invalid::Request(Refusal::BookmarkForNobody.to_string()).into());
     }
     let name = bookmark.name.as_deref().unwrap_or_default();
     Invalid::check_length(name, MAX_NAME_CHARS, "The name", &room.jid())?;
     Ok(Invalid::check_xml_chars(name, "The name")?)
+}
+
+/// Validates a bookmark, and returns the command that stores it.
+pub(crate) fn set_command(
+    state: &State,
+    own: &Domain,
+    room: Address,
+    mut bookmark: Bookmark,
+) -> Result<(AuditText, Command), ServiceError> {
+    bookmark.name.take_if(|name| name.trim().is_empty());
+    check_bookmark(state, own, &room, &bookmark)?;
+
+    let details = [
+        format!("autojoin = {}", bookmark.autojoin),
+        format!("everyone = {}", bookmark.is_for_everyone),
+        format!(
+            "groups = {}",
+            Vec::from_iter(bookmark.groups.iter().cloned()).join(", ")
+        ),
+        format!(
+            "users = {}",
+            Vec::from_iter(bookmark.users.iter().map(|name| name.as_str())).join(", ")
+        ),
+    ];
+    let text = AuditText::with_details(
+        format!("set the shared bookmark for {}", room.jid()),
+        details,
+    );
+    let command = Command::SharedBookmarks(BookmarkCommand::Set((room, Arc::new(bookmark))));
+    Ok((text, command))
 }
 
 pub struct SharedBookmarkManager {
@@ -126,32 +149,10 @@ impl SharedBookmarkManager {
         &self,
         caller: &Caller,
         room: Address,
-        mut bookmark: Bookmark,
+        bookmark: Bookmark,
     ) -> Result<(), ServiceError> {
-        bookmark.name.take_if(|name| name.trim().is_empty());
-        check_bookmark(
-            &self.backend.local(),
-            self.backend.domain(),
-            &room,
-            &bookmark,
-        )?;
-        let details = [
-            format!("autojoin = {}", bookmark.autojoin),
-            format!("everyone = {}", bookmark.is_for_everyone),
-            format!(
-                "groups = {}",
-                Vec::from_iter(bookmark.groups.iter().cloned()).join(", ")
-            ),
-            format!(
-                "users = {}",
-                Vec::from_iter(bookmark.users.iter().map(|name| name.as_str())).join(", ")
-            ),
-        ];
-        let text = AuditText::with_details(
-            format!("set the shared bookmark for {}", room.jid()),
-            details,
-        );
-        let command = Command::SharedBookmarks(BookmarkCommand::Set((room, Arc::new(bookmark))));
+        let (text, command) =
+            set_command(&self.backend.local(), self.backend.domain(), room, bookmark)?;
         self.backend
             .execute(Request::audited(caller, text, command))
             .await

@@ -370,6 +370,8 @@ since! {
     links_backup_archives,
     /// A backup follower's last report counts even if its index is lower, and can have an error.
     records_follower_errors,
+    /// One entry can hold several commands that apply together, and a patch names single fields and entries.
+    has_atomic_changes,
 }
 
 #[cfg(test)]

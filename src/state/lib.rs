@@ -36,7 +36,7 @@
 //!                  federation, shared_bookmarks
 //! administration   properties, keys (API keys), logins (console), audit, nodes (of the cluster),
 //!                  maintenance (of nodes), silences, certificates (TLS), identities (single sign-on)
-//! automation       changes (the change feed), webhooks, jobs
+//! automation       changes (the change feed), webhooks, jobs, atomic (changes of several collections)
 //! ```
 
 /// The list of all collections. It passes `$then!` one line for each: field and module name, type,
@@ -80,11 +80,13 @@ macro_rules! collections {
             shared_bookmarks: SharedBookmarks = 30,
             undeletions: Undeletions = 31,
             known_networks: KnownNetworks = 32,
+            atomic: Atomic = 33,
         }
     };
 }
 
 mod apply;
+pub mod atomic;
 pub mod audit;
 pub mod blocks;
 pub mod certificates;

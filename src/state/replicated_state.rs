@@ -91,6 +91,9 @@ impl State {
         self.index = index;
 
         let mut transaction = Transaction::begin(index, entry, &self.requests);
+        if transaction.has_change() {
+            transaction.apply_change(self);
+        }
         while let Some(step) = transaction.next_step() {
             let report = self.perform(&transaction.cx, step);
             transaction.record(report);

@@ -475,6 +475,15 @@ def patches(own):
     for kind in ("groups", "services", "rooms", "bookmarks", "federation", "rules", "properties"):
         own("GET /manifest/{kind}", kind)
 
+    manifest = {"groups": {"Brief": {"members": {"nobody": "member"}}}, "rooms": {"brief": {"password": "sesame"}}, "properties": {"brief": "yes"}}
+    assert own("POST /manifest/diff", json=manifest).body["changes"] == own("POST /manifest", json=manifest).body["changes"]
+    own("POST /manifest", json={"rooms": {"brief": {"membersOnly": 1}}}, status=[400])
+    own("GET /rooms")
+    assert own("GET /properties").body["brief"] == own("GET /properties/{propertyKey}", "brief").body["value"]
+    own("DELETE /groups/{groupName}", "Brief")
+    own("DELETE /rooms/{roomName}", "brief")
+    own("DELETE /properties/{propertyKey}", "brief")
+
 
 def shared_bookmarks(own):
     own("PUT /bookmarks/{room}", "tea", json={"name": "Tea", "autojoin": False, "everyone": False, "groups": ["Crew"], "users": ["ann"]})

@@ -5,8 +5,9 @@ import json
 import pytest
 
 from harness.cli import cli_output, run_cli
-from harness.node import DOMAIN, Node
+from harness.node import DOMAIN, SECRET, Node
 from harness.rest import create_user
+from harness.terminal import Terminal, install_hearth
 
 COMPANY = f"""
 groups:
@@ -137,7 +138,7 @@ def test_prune_deletes_only_within_the_kinds_of_the_file_and_spares_secrets_and_
     assert manifest(company, "apply", text, "--prune").returncode == 2
 
     deleted = manifest(company, "apply", text, "--prune", "--yes", check=True).stdout.splitlines()
-    assert [line for line in deleted if line.startswith("-")] == ["- bookmark board", f"- room tea@teams.{DOMAIN}", "- property lamp"]
+    assert [line for line in deleted if line.startswith("-")] == [f"- room tea@teams.{DOMAIN}", "- bookmark board", "- property lamp"]
     assert export(company, "--only=groups,services,rules,federation") == others
     assert company.api("GET", "/rooms/board", own=True).json()["affiliations"] == {}
     assert company.api("GET", "/system/properties/lamp.color").json()["value"] == "007"
@@ -150,15 +151,17 @@ def test_an_error_names_its_line_and_changes_nothing(company):
         "rooms:\n  new:\n    memberOnly: true\n": ':5: room new: memberOnly is not a known field; did you mean "membersOnly"?',
         "rooms:\n  new:\n    password: {env: UNSET}\n": ":5: room new: password needs the environment variable UNSET",
         "rooms:\n  new:\n    groupAffiliations:\n      Frist: member\n": ':6: room new: there is no group "Frist"; did you mean "First"?',
-        "rooms:\n  new: {}\n  NEW: {}\n": ":5: room NEW: it is also declared at standard input:4",
+        "rooms:\n  new: {}\n  NEW: {}\n": ':4: room new: it is also declared as "NEW"',
+        "---\ngroups:\n  First: {}\n": ":5: group First: it is also declared at standard input:2",
+        "rooms:\n  new: {password: '${BOARD}'}\n": ":4: room new: password looks like a variable",
         "rooms:\n  new: [\n": ":4: ",
         "room: {}\n": ':3: "room" is not a kind of item; did you mean "rooms"?',
         "services:\n  teams: {hidden: false}\n": ":4: service teams: hidden differs, but a chat service cannot be changed",
-        "bookmarks:\n  board: {groups: {First: true}, users: {nobody: true}}\n": ":4: bookmark board: the node returned 404",
+        "bookmarks:\n  board: {groups: {First: true}, users: {nobody: true}}\n": ':4: bookmark board: there is no account "nobody"',
         "rooms:\n  board:\n    affiliations:\n#      eve: outcast\n": ':5: "affiliations" has no value',
-        'rules:\n  - {action: deny, from: "group:First", to: "user:nobody"}\n': ":4: rule group:First to user:nobody: the node returned 404",
+        'rules:\n  - {action: deny, from: "group:First", to: "user:nobody"}\n': ':4: rule group:First to user:nobody: there is no account "nobody"',
         "bookmarks:\n  bord: {groups: {First: true}}\n": ':4: bookmark bord: there is no room "bord"; did you mean "board"?',
-        "rooms:\n  new: {affiliations: {admin: member}, groupAffiliations: {First: member}}\n": ":4: room new: affiliations would leave the room without",
+        "rooms:\n  new: {affiliations: {admin: member}, groupAffiliations: {First: member}}\n": ":4: room new: the room would have no owner",
         f'services: {{new: {{}}}}\nrules: [{{action: deny, from: guests, to: "user:typo@new.{DOMAIN}"}}]\n': f":4: rule guests to user:typo@new.{DOMAIN}: there is no room",
         f'rooms: {{new: {{}}}}\nrules: [{{action: deny, from: "user:new@conference.{DOMAIN}", to: anyone}}]\n': ":4: rule user:new@",
         f'services: {{new: {{}}}}\nrules: [{{action: deny, from: "domain:new.{DOMAIN}", to: anyone}}]\n': ":4: rule domain:new.",
@@ -167,8 +170,8 @@ def test_an_error_names_its_line_and_changes_nothing(company):
         result = manifest(company, "apply", "groups:\n  First: {}\n" + text)
         assert result.returncode != 0 and f"standard input{expected}" in result.stderr, result.stderr
 
-    pruned = manifest(company, "apply", "groups: {}\nrooms: {board: {}}\n", "--prune", "--yes")
-    assert 'it needs the group "no", which --prune would delete' in pruned.stderr
+    pruned = manifest(company, "apply", "groups: {007: {}}\nrooms: {board: {groupAffiliations: {007: owner, no: member}}}\n", "--prune", "--yes")
+    assert 'it needs the group "no", which this change deletes' in pruned.stderr
     assert manifest(company, "diff", "# nothing\n").returncode == 1
     assert export(company) == before
 
@@ -199,14 +202,6 @@ def test_a_key_that_only_reads_can_diff_but_not_compare_a_secret(company):
     assert blind.returncode == 8 and "cannot be compared" in blind.stderr
 
 
-def test_each_kind_needs_its_scope(company):
-    kinds = {"groups": {"groups", "rules"}, "rooms": {"services", "rooms", "bookmarks"}, "federation": {"federation"}, "properties": {"properties"}}
-    for area, readable in kinds.items():
-        key = {"Authorization": "Bearer " + cli_output(company, "key", "create", area, f"--scope={area}:read", "--expires=1d").strip()}
-        for kind in set().union(*kinds.values()):
-            assert company.api("GET", f"/manifest/{kind}", own=True, headers=key).status_code == (200 if kind in readable else 403)
-
-
 def test_diff_finds_the_mistakes_that_apply_would_refuse(company):
     for text, expected in {
         f"services: {{new: {{}}}}\nrooms: {{r@new.{DOMAIN}: {{groupAffiliations: {{Typo: member}}}}}}\n": 'there is no group "Typo"',
@@ -229,9 +224,61 @@ def test_a_manifest_that_was_just_applied_has_nothing_to_prune(company):
     assert pruned == ["- property lamp", '    - value: "on"', "- property lamp.color", '    - value: "007"']
 
 
-def test_a_temporary_room_of_the_same_name_is_named_as_the_cause(company):
-    assert company.api("POST", "/chatrooms", json={"roomName": "later"}).ok
-    assert "temporary room" in manifest(company, "apply", "rooms: {later: {}}\n").stderr
+def test_null_deletes_an_item_with_a_confirmation_and_json_has_the_report(company):
+    text = "groups:\n  no: null\n"
+    assert manifest(company, "apply", text).returncode == 2
+    assert manifest(company, "apply", "groups:\n  no:\n", "--yes").returncode == 1
+
+    planned = manifest(company, "diff", text, "--json").stdout
+    assert manifest(company, "apply", text, "--yes", "--json", check=True).stdout == planned
+    assert [(one["name"], one["action"]) for one in json.loads(planned)["changes"] if not one["consequence"]] == [("no", "delete")]
+    assert manifest(company, "diff", export(company, "--json")).returncode == 0
+
+
+def test_values_are_read_as_people_write_them_and_an_export_has_no_credentials(empty):
+    node = empty()
+    text = "groups: {Irish: {members: {o'hara: member}}}\nrooms: {open: {}}\nproperties:\n"
+    text += f"  xmpp.auth.anonymous: no\n  admin.authorizedJIDs: [ann@{DOMAIN}, bob@{DOMAIN}]\n  portal.apiKey: {{env: KEY}}\n"
+    manifest(node, "apply", text, environment={"KEY": "genie\r\n"}, check=True)
+
+    stored = node.api("GET", "/properties", own=True).json()
+    assert [stored[key] for key in ("xmpp.auth.anonymous", "admin.authorizedJIDs", "portal.apiKey")] == ["false", f"ann@{DOMAIN},bob@{DOMAIN}", "genie"]
+    assert node.api("GET", "/groups/Irish").json()["members"] == [f"o\\27hara@{DOMAIN}"]
+
+    exported = export(node)
+    assert "genie" not in exported
+    assert node.api("PATCH", "/rooms/open", own=True, json={"password": "by hand"}).ok
+    assert manifest(node, "diff", exported).stdout == "~ room open\n    - password: (secret)\n"
+
+
+def test_a_terminal_asks_before_a_lockout_and_a_pipeline_warns(empty, tmp_path):
+    node, text = empty(), f"properties: {{admin.authorizedJIDs: nobody@{DOMAIN}}}\n"
+    install_hearth(tmp_path)
+    (tmp_path / "chat.yaml").write_text(text)
+
+    def at_terminal(command, answer):
+        with Terminal(f"hearth {command}", tmp_path, {"HEARTH_URL": node.url, "HEARTH_API_SECRET": SECRET}, answer) as terminal:
+            status = terminal.wait()
+            assert "leaves no administrator who can log in. Make it anyway? [y/N]" in terminal.screen
+            return status
+
+    assert at_terminal("manifest apply chat.yaml", b"\n") == 1
+    assert at_terminal("user lock admin", b"n\n") == 1
+    assert at_terminal("user lock admin", b"y\n") == 0
+
+    cli_output(node, "user", "unlock", "admin")
+    for action in ("diff", "apply"):
+        assert "warning: this change leaves no administrator" in manifest(node, action, text).stderr
+    assert manifest(node, "diff", text).returncode == 0
+
+
+@pytest.mark.slow
+def test_a_change_that_exceeds_one_log_entry_is_split(empty):
+    node, text = empty(), json.dumps({"groups": {f"team{number}": {} for number in range(25_000)}})
+
+    applied = manifest(node, "apply", text, check=True, timeout=None)
+    assert applied.stderr.startswith("25000 created, 0 changed, 0 deleted. The change is not atomic")
+    assert manifest(node, "diff", text).returncode == 0
 
 
 def test_a_placeholder_for_a_property_that_is_no_secret_gets_a_warning_and_is_written_once(empty):

@@ -22,6 +22,7 @@ mod key_holders;
 mod limited_administrators;
 mod login_gate;
 mod lost_groups;
+mod manifests;
 mod optional_bodies;
 mod password_changes;
 mod patches;

@@ -172,6 +172,53 @@ fn a_patch_changes_only_what_it_names() {
 }
 
 #[test]
+fn a_patch_takes_what_get_returns() {
+    let items = Items::new("");
+    let paths = [
+        "/users/ann",
+        "/groups/Crew",
+        "/groups/Contractors",
+        "/rooms/board",
+        "/bookmarks/board",
+        "/keys/portal",
+        "/properties",
+        &items.webhook,
+    ];
+
+    for path in paths {
+        let unchanged = || drop(items.api.patch(path, items.api.get(path).ok()).ok());
+        assert_eq!(items.events_of(unchanged), json!([]), "{path}");
+    }
+
+    for (path, changed) in [
+        (
+            "/groups/Crew",
+            json!({"members": [jid("ann"), jid("eve")], "admins": [jid("bob")], "sharedWithGroups": []}),
+        ),
+        (
+            "/users/ann",
+            json!({"name": "Anna", "properties": [{"key": "desk", "value": "8"}]}),
+        ),
+        ("/bookmarks/board", json!({"users": ["ann"]})),
+        ("/properties", json!({"lamp": "amber"})),
+    ] {
+        let edited = items.read(path).with(changed);
+        items.api.patch(path, edited.clone()).ok();
+        assert_eq!(items.read(path), edited);
+    }
+
+    for (path, changed) in [
+        ("/users/ann", json!({"locked": true})),
+        ("/groups/Crew", json!({"name": "Other"})),
+    ] {
+        items
+            .api
+            .patch(path, items.read(path).with(changed))
+            .fails(INVALID);
+    }
+}
+
+#[test]
 fn a_patch_honours_its_precondition_and_its_scope() {
     let items = Items::new("");
     let (_, reader) =
@@ -221,7 +268,13 @@ fn a_patch_honours_its_precondition_and_its_scope() {
 
 #[test]
 fn concurrent_patches_all_survive_and_their_retries_change_nothing() {
-    let items = Items::new("");
+    // Before format 7, a patch stores the whole group, and is repeated if another write came first.
+    for config in ["", "[cluster]\nformat = 6"] {
+        check_concurrent_patches(&Items::new(config));
+    }
+}
+
+fn check_concurrent_patches(items: &Items) {
     let names = Vec::from_iter((0..24).map(|number| format!("user{number}")));
     let add = |name: &str| {
         let api = items.api.clone().header("Idempotency-Key", name);
@@ -237,7 +290,6 @@ fn concurrent_patches_all_survive_and_their_retries_change_nothing() {
         )
     };
 
-    // Openfire's route does not queue with the patches, so it makes their attempts fail.
     let openfire = items.node.openfire();
     thread::scope(|scope| {
         for name in &names {

@@ -109,7 +109,9 @@ fn every_endpoint_needs_its_scope() {
         "/jobs",
         "/jobs/nobody",
         "/jobs/nobody/failures",
-        // Its scope depends on the kind, as `test_manifest.py` checks.
+        // Their scopes depend on the kinds, as the in-process tests of manifests check.
+        "/manifest",
+        "/manifest/diff",
         "/manifest/groups",
         // No scope is enough for this one.
         "/certificate",

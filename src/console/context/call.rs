@@ -54,6 +54,7 @@ impl Call {
     pub(crate) fn caller(&self) -> Caller {
         Caller {
             idempotency_key: idempotency_key(&self.viewer.operator.name, &self.form),
+            refuses_lockout: !self.form.has(LOCKOUT_FIELD),
             ..Caller::operator(&self.viewer.operator, self.viewer.address, VIA)
         }
     }
@@ -68,6 +69,9 @@ impl Call {
         matches!(outcome, Some(Ok(_)))
     }
 }
+
+/// The field with which a form confirms that it locks its author, or all administrators, out.
+pub(crate) const LOCKOUT_FIELD: &str = "lockout";
 
 /// The idempotency key for a form that this user has submitted.
 pub(crate) fn idempotency_key(username: &str, form: &Fields) -> Option<IdempotencyKey> {

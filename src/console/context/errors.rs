@@ -5,6 +5,7 @@ use hearth_base::ids;
 use hearth_service::cluster::Unavailable;
 use hearth_service::{Invalid, ServiceError};
 use hearth_state::Refusal;
+use hearth_state::atomic::AdminLockout;
 
 #[derive(Clone, Debug)]
 pub(crate) struct PageError {
@@ -12,6 +13,8 @@ pub(crate) struct PageError {
     pub text: String,
     /// Whether the change may have been applied despite the error.
     pub is_uncertain: bool,
+    /// Set if the form would succeed once the viewer confirms this.
+    pub lockout: Option<AdminLockout>,
 }
 
 pub(crate) type Result<T> = std::result::Result<T, PageError>;
@@ -22,6 +25,7 @@ impl PageError {
             status,
             text: text.into(),
             is_uncertain: false,
+            lockout: None,
         }
     }
 
@@ -94,11 +98,18 @@ fn internal(reason: &str) -> PageError {
 
 impl From<Refusal> for PageError {
     fn from(refusal: Refusal) -> Self {
+        let lockout = match refusal {
+            Refusal::AdminLockout(lockout) => Some(lockout),
+            _ => None,
+        };
         let text = match refusal {
             Refusal::PreconditionFailed => "Someone else has changed this in the meantime, so nothing was saved. Check their version, and submit again to overwrite it.".to_owned(),
             refusal => format!("Nothing was changed: {refusal}."),
         };
-        Self::new(StatusCode::CONFLICT, text)
+        Self {
+            lockout,
+            ..Self::new(StatusCode::CONFLICT, text)
+        }
     }
 }
 

@@ -216,6 +216,12 @@ pub(crate) async fn act(call: Call, page: &Page, client: &Client) -> HttpRespons
         (None, Ok(())) => Err(PageError::unknown_form()),
         (Some(act), Ok(())) => act(&call).await,
     };
+    let done = done.or_else(|fault| match fault.lockout {
+        Some(lockout) => Ok(crate::ui::confirm::confirm_lockout(
+            &call, page.name, lockout,
+        )),
+        None => Err(fault),
+    });
     respond(call, page, done, client).await
 }
 

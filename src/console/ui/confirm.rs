@@ -1,8 +1,9 @@
 //! The confirmation page for actions that cannot be undone.
 
+use hearth_state::atomic::AdminLockout;
 use maud::{Markup, html};
 
-use crate::context::call::Call;
+use crate::context::call::{Call, LOCKOUT_FIELD};
 use crate::context::content::{FormOutcome, PageContent};
 
 /// The field that marks a form as confirmed.
@@ -37,6 +38,35 @@ impl Confirmation<'_> {
         };
         FormOutcome::Render(PageContent::new(self.title, main))
     }
+}
+
+/// Asks whether to submit the same form again, although it locks somebody out.
+pub(crate) fn confirm_lockout(call: &Call, page: &str, lockout: AdminLockout) -> FormOutcome {
+    let (title, consequences) = match lockout {
+        AdminLockout::OwnRole => (
+            "Give up your own access",
+            "This change takes away your administrative access, and only another administrator can give it back.",
+        ),
+        AdminLockout::NoAdministrator => (
+            "Leave no administrator",
+            "After this change, no administrator can log in. You would need the API secret, or a node's local socket, to appoint one.",
+        ),
+    };
+
+    let own_fields = ["token", "id", "do", CONFIRMED_FIELD];
+    let fields = call
+        .form
+        .iter()
+        .filter(|(name, _)| !own_fields.contains(name));
+    Confirmation {
+        title: title.to_owned(),
+        consequences: html! { p { (consequences) } },
+        form: (page, call.form.get("do")),
+        fields: fields.chain([(LOCKOUT_FIELD, "yes")]).collect(),
+        button: "Make the change",
+        cancel_url: "./".to_owned(),
+    }
+    .render(call)
 }
 
 impl Call {

@@ -57,9 +57,5 @@ pub(crate) fn confirm(
     }
     let about = verb.about;
     let colon = if names.is_empty() { "" } else { ": " };
-    let answer = prompt::ask(&format!("{about}{colon}{}? [y/N]", names.join(", ")))?;
-    match answer.trim().to_lowercase().as_str() {
-        "y" | "yes" => Ok(()),
-        _ => Err("cancelled; nothing was changed".into()),
-    }
+    prompt::confirm(&format!("{about}{colon}{}", names.join(", ")))
 }

@@ -27,6 +27,33 @@ pub(crate) fn ask(question: &str) -> Result<String, Failure> {
     line(io::stdin().lock())
 }
 
+/// Asks a question that has "no" as its default.
+///
+/// # Errors
+/// The user declines.
+pub(crate) fn confirm(question: &str) -> Result<(), Failure> {
+    match ask(&format!("{question}? [y/N]"))?
+        .trim()
+        .to_lowercase()
+        .as_str()
+    {
+        "y" | "yes" => Ok(()),
+        _ => Err("cancelled; nothing was changed".into()),
+    }
+}
+
+/// Asks whether to make a change that a node has refused as a lockout.
+///
+/// # Errors
+/// The user declines.
+pub(crate) fn confirm_lockout(refusal: &Failure) -> Result<(), Failure> {
+    let text = refusal.to_string();
+    let reason = text
+        .split_once(": ")
+        .map_or(text.as_str(), |(_, reason)| reason);
+    confirm(&format!("hearth: {reason}. Make it anyway"))
+}
+
 /// Prompts for a secret without echoing it. `option` is the one that reads it from a file instead.
 ///
 /// # Errors

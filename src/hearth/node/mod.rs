@@ -15,7 +15,7 @@ use api_ports::ApiPorts;
 pub use bootstrap::StartOptions;
 use bootstrap::domain;
 use futures_util::future::LocalBoxFuture;
-use hearth_actors::{Actors, FatalError, Views};
+use hearth_actors::{Actors, FatalError, Transitions, Views};
 use hearth_base::config::Config;
 use hearth_base::secrets::Secret;
 use hearth_base::worker::Workers;
@@ -121,6 +121,7 @@ struct OpenedNode {
     /// Owned by `raft`.
     actors: Weak<Actors>,
     views: Views,
+    transitions: Transitions,
     rpc_server: Option<AbortOnDrop>,
 }
 
@@ -194,6 +195,7 @@ impl Node {
             cluster,
             actors,
             views,
+            transitions,
             rpc_server,
         } = opened;
 
@@ -205,7 +207,8 @@ impl Node {
             .filter(|_| restores_access)
             .map(|secret| Secret::new(secret.expose()));
 
-        let service = create_service(config, options, &raft, &cluster, views).await?;
+        let service =
+            create_service(config, options, &raft, &cluster, (views, transitions)).await?;
         record_rewind(&raft, &cluster, &service).await?;
         hearth_service::properties::warn_about_invalid_values(&service.local());
         domain::start_repair(&service);
@@ -368,6 +371,7 @@ async fn open_standalone(
 
     let views = actors.views();
     let pinned_snapshots = actors.pinned_snapshots();
+    let transitions = actors.transitions();
     let weak_actors = Arc::downgrade(&actors);
 
     let raft = hearth_raft::open(
@@ -393,6 +397,7 @@ async fn open_standalone(
         raft,
         cluster,
         actors: weak_actors,
+        transitions,
         views,
         rpc_server: None,
     })
@@ -426,7 +431,7 @@ async fn create_service(
     options: StartOptions,
     raft: &hearth_raft::Node,
     cluster: &Cluster,
-    views: Views,
+    (views, transitions): (Views, Transitions),
 ) -> Result<Arc<Service>, StartError> {
     let is_founder = raft.identity().node_id == hearth_raft::BOOTSTRAP_NODE_ID;
     if !is_founder {
@@ -437,6 +442,7 @@ async fn create_service(
     let backend = Backend {
         proposer: Proposer::new(cluster.group().clone(), views.clone()),
         reads: Reads::new(cluster.group().clone(), views),
+        transitions,
         cluster: cluster.clone(),
         gauges: Gauges::start(raft.clone()),
         tables: raft.tables(),

@@ -111,6 +111,8 @@ catalog! {
     RequestTimeout: REQUEST_TIMEOUT "RequestTimeoutException";
     /// The current state does not allow the change. The message says why.
     NotAllowed: CONFLICT "NotAllowedException";
+    /// The change would take away the caller's administrative access, or leave no administrator.
+    AdminLockout: CONFLICT "AdminLockoutException";
     /// The domain belongs to this server, or to one of its services or components.
     DomainInUse: CONFLICT "DomainInUseException", "The domain already belongs to a component or to a service";
     /// A group has that name already.

@@ -6,6 +6,7 @@ mod service;
 use std::borrow::Cow;
 
 pub use catalog::ErrorKind;
+use serde_json::{Map, Value};
 pub(crate) use service::Reword;
 
 pub type Result<T> = std::result::Result<T, ApiError>;
@@ -17,6 +18,8 @@ pub struct ApiError {
     /// What the error is about. `None` leaves the member out.
     pub resource: Option<String>,
     pub headers: Vec<(&'static str, String)>,
+    /// Further members of the body, which is then in JSON. Boxed, because every result has room for an error.
+    pub fields: Option<Box<Map<String, Value>>>,
 }
 
 impl ErrorKind {
@@ -36,6 +39,7 @@ impl ErrorKind {
             message: message.into(),
             resource: Some(resource.as_ref().to_owned()),
             headers: Vec::new(),
+            fields: None,
         }
     }
 }
@@ -54,6 +58,14 @@ impl ApiError {
     #[must_use]
     pub(crate) fn header(mut self, name: &'static str, value: String) -> Self {
         self.headers.push((name, value));
+        self
+    }
+
+    #[must_use]
+    pub(crate) fn with_field(mut self, name: &str, value: Value) -> Self {
+        self.fields
+            .get_or_insert_default()
+            .insert(name.to_owned(), value);
         self
     }
 

@@ -82,6 +82,8 @@ impl From<Refusal> for ApiError {
             Refusal::TooMany(Exceeded::Components) => too_many("components"),
             Refusal::TooMany(Exceeded::FederationRules) => too_many("domains"),
             Refusal::TooMany(Exceeded::Webhooks) => too_many("webhooks"),
+            Refusal::AdminLockout(_) => AdminLockout.with(refusal.to_string(), ""),
+            Refusal::BookmarkForNobody => IllegalArgument.with(refusal.to_string(), ""),
             Refusal::RequestMismatch => IdempotencyKeyReused.about("Idempotency-Key"),
             Refusal::PreconditionFailed => PreconditionFailed.about(""),
             Refusal::AdministratorsOnly

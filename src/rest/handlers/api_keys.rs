@@ -6,13 +6,14 @@ use hearth_base::clock::Timestamp;
 use hearth_base::secrets::Secret;
 use hearth_service::Invalid;
 use hearth_service::api_keys::suspension;
-use hearth_service::patch::{KeyDocument, Patch};
+use hearth_service::patch::KeyDocument;
 use hearth_state::Exceeded;
 use hearth_state::keys::{JwtBinding, Key};
 use hearth_state::permissions::{Permissions, Rate};
 
 use super::permissions;
 use super::prelude::*;
+use super::representation::PatchBody;
 use crate::bodies::DateTime;
 use crate::bodies::keys::{
     ApiKey, ApiKeyRequest, ApiKeySecret, ApiKeys, JwtClaims, RateLimit, SecretRotation,
@@ -179,7 +180,16 @@ async fn update(
 /// # Errors
 /// - `KeyNotFound`
 #[endpoint(PATCH "/hearth/v1/keys/{name}", KEYS, version(item), merge_patch)]
-async fn patch(call: &Call, Path(name): Path<KeyName>, body: Patch<KeyDocument>) -> Result<Done> {
+async fn patch(
+    call: &Call,
+    Path(name): Path<KeyName>,
+    body: PatchBody<KeyDocument>,
+) -> Result<Done> {
+    let body = body.resolve(call, &[], |state| {
+        Some(serde_json::json!(entity(&name, state.keys.get(&name)?)))
+    });
+    let body = body.await?;
+
     let patched = call.service.patches.patch_key(&call.caller, &name, &body);
     patched.await.reword(|error| key_error(error, &name))?;
 

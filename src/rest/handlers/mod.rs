@@ -46,6 +46,7 @@ pub mod properties;
 pub mod pubsub;
 pub mod push;
 pub mod quotas;
+mod representation;
 pub mod rooms;
 pub mod rosters;
 pub mod services;

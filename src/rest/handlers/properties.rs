@@ -6,7 +6,7 @@ use hearth_service::{Invalid, properties};
 use hearth_state::State;
 
 use super::prelude::*;
-use crate::bodies::properties::PropertiesPatch;
+use crate::bodies::properties::{PropertiesPatch, PropertyValue, PropertyValues};
 use crate::entities::{Properties, Property};
 
 text_segment! {
@@ -144,9 +144,64 @@ async fn delete(call: &Call, Path(Key(key)): Path<Key>) -> Result<Done> {
     Ok(Done)
 }
 
+/// Read the stored system properties.
+///
+/// The response is a valid body for `PATCH`.
+#[endpoint(GET "/hearth/v1/properties", SYSTEM, strict)]
+async fn get_stored(call: &Call) -> Result<Json<PropertyValues>> {
+    let state = call.state().await?;
+    let keys = state.properties.iter().map(|(key, _)| key);
+
+    let with_value = |key: &String| {
+        Some((
+            key.clone(),
+            properties::displayed_stored_value(&state, key, true)?,
+        ))
+    };
+    Ok(Json(PropertyValues(keys.filter_map(with_value).collect())))
+}
+
+/// Read one system property, and whether it is stored.
+///
+/// # Errors
+/// - `PropertyNotFound`: it is neither stored nor known.
+#[endpoint(GET "/hearth/v1/properties/{propertyKey}", SYSTEM, version(item), strict)]
+async fn get_one(call: &Call, Path(Key(key)): Path<Key>) -> Result<Json<PropertyValue>> {
+    let state = call.state().await?;
+    let stored = state.properties.get(&key).is_some();
+    if !stored && !properties::registry::REGISTRY.contains_key(key.as_str()) {
+        return Err(PropertyNotFound.about(key));
+    }
+
+    let value = properties::displayed_stored_value(&state, &key, true);
+    Ok(Json(PropertyValue { key, value, stored }))
+}
+
+/// Delete one system property.
+///
+/// Those below it stay. A property that has a default reverts to it.
+///
+/// # Errors
+/// - `PropertyNotFound`: nothing is stored under this key.
+#[endpoint(DELETE "/hearth/v1/properties/{propertyKey}", SYSTEM, version(item), strict)]
+async fn delete_one(call: &Call, Path(Key(key)): Path<Key>) -> Result<Done> {
+    if call.state().await?.properties.get(&key).is_none() {
+        return Err(PropertyNotFound.about(key));
+    }
+
+    let deletion = [(key.clone(), None)].into();
+    let deleted = call
+        .service
+        .patches
+        .patch_properties(&call.caller, deletion)
+        .await;
+    deleted.reword(|error| key_error(error, &key))?;
+    Ok(Done)
+}
+
 /// Set or delete several system properties at once.
 ///
-/// Takes a JSON Merge Patch with up to 64 keys, and applies all of them or none. `null` deletes a property, but not
+/// Takes a JSON Merge Patch that changes up to 64 keys, and applies all of them or none. `***` keeps a secret. `null` deletes a property, but not
 /// those below it.
 ///
 /// ```json
@@ -155,7 +210,6 @@ async fn delete(call: &Call, Path(Key(key)): Path<Key>) -> Result<Done> {
 ///
 /// # Errors
 /// - `NotAllowed`, `Too many properties are stored`: the limit is 10,000.
-/// - `PreconditionFailed`: somebody changed one of the same properties at the same time.
 #[endpoint(PATCH "/hearth/v1/properties", SYSTEM, no_version, merge_patch)]
 async fn patch(call: &Call, Json(PropertiesPatch(values)): Json<PropertiesPatch>) -> Result<Done> {
     // One warning is enough to make the caller look, and proxies limit the size of headers.
@@ -166,7 +220,7 @@ async fn patch(call: &Call, Json(PropertiesPatch(values)): Json<PropertiesPatch>
 
     let patched = call
         .service
-        .properties
+        .patches
         .patch_properties(&call.caller, values)
         .await;
     patched.reword(|error| key_error(error, ""))?;

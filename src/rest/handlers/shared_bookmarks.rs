@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use hearth_base::jid::BareJid;
-use hearth_service::patch::{BookmarkDocument, Patch};
+use hearth_service::patch::BookmarkDocument;
 use hearth_service::shared_bookmarks::{access_warning, parse_room};
 use hearth_state::State;
 use hearth_state::rooms::Address;
@@ -11,6 +11,7 @@ use hearth_state::shared_bookmarks::Bookmark;
 
 use super::patches::suggest_name;
 use super::prelude::*;
+use super::representation::PatchBody;
 use crate::bodies::shared_bookmarks::{SharedBookmark, SharedBookmarkRequest, SharedBookmarks};
 
 impl Segment for Address {
@@ -113,8 +114,20 @@ async fn set(
 async fn patch(
     call: &Call,
     Path(room): Path<Address>,
-    body: Patch<BookmarkDocument>,
+    body: PatchBody<BookmarkDocument>,
 ) -> Result<Done> {
+    let jid = room.jid();
+    let lists = [("groups", "groups", None), ("users", "users", None)];
+    let body = body.resolve(call, &lists, |state| {
+        Some(serde_json::json!(describe(
+            call,
+            state,
+            &jid,
+            state.shared_bookmarks.get(&jid)?
+        )))
+    });
+    let body = body.await?;
+
     let patched = call
         .service
         .patches

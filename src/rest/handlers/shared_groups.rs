@@ -3,13 +3,20 @@
 
 use std::sync::Arc;
 
-use hearth_service::patch::{GroupDocument, Patch};
+use hearth_service::patch::GroupDocument;
 use hearth_state::groups::{Group, Sharing};
 
 use super::groups::{GroupName, create_one, full_entity, item, summary, update_one};
 use super::patches::{suggest_name, warn_of_unknown_users};
 use super::prelude::*;
+use super::representation::{KeyedList, PatchBody, json_of};
 use crate::entities::{Group as Entity, SharedGroup, SharedGroups};
+
+const LISTS: [KeyedList; 3] = [
+    ("members", "members", Some("member")),
+    ("admins", "members", Some("admin")),
+    ("sharedWithGroups", "sharedWithGroups", None),
+];
 
 /// List groups with their roster sharing settings.
 ///
@@ -71,7 +78,8 @@ async fn update(
 
 /// Change some settings or members of a group.
 ///
-/// Takes a JSON Merge Patch. With `If-None-Match: *` it creates the group.
+/// Takes a JSON Merge Patch. With `If-None-Match: *` it creates the group. It also takes what `GET` returns, in
+/// which a list replaces the old one.
 ///
 /// ```json
 /// {"shared": true, "members": {"mira": "admin", "tobias": null}}
@@ -84,12 +92,34 @@ async fn update(
 async fn patch(
     call: &Call,
     Path(name): Path<GroupName>,
-    body: Patch<GroupDocument>,
+    body: PatchBody<GroupDocument>,
 ) -> Result<Done> {
+    let body = body.resolve(call, &LISTS, |state| {
+        let (name, group) = state.groups.find(&name)?;
+        json_of(&entity(name, group, full_entity(name, group)))
+    });
+    let body = body.await?;
+
     let patched = call.service.patches.patch_group(&call.caller, &name, &body);
     patched.await.reword(|error| suggest_name(call, error))?;
 
     warn_of_unknown_users(call, &body);
+    Ok(Done)
+}
+
+/// Delete a group.
+///
+/// Works like the Openfire endpoint.
+///
+/// # Errors
+/// - `GroupNotFound`
+/// - `NotAllowed`: the LDAP directory manages the group.
+#[endpoint(DELETE "/hearth/v1/groups/{groupName}", GROUPS, version(item), strict)]
+async fn delete(call: &Call, Path(name): Path<GroupName>) -> Result<Done> {
+    call.service
+        .groups
+        .delete_group(&call.caller, name.0)
+        .await?;
     Ok(Done)
 }
 

@@ -5,12 +5,13 @@ use std::borrow::Cow;
 
 use hearth_base::jid::Localpart;
 use hearth_base::scopes::Area;
-use hearth_service::patch::{Patch, UserDocument};
+use hearth_service::patch::UserDocument;
 use hearth_service::users::lookup::SearchTerms;
 use hearth_state::State;
 use hearth_state::users::User;
 
 use super::prelude::*;
+use super::representation::{PatchBody, json_of};
 use super::users::{self, PropertyFilter};
 use crate::entities::{Date, People, Person, UserProperties};
 
@@ -79,8 +80,19 @@ async fn get(call: &Call, Path(user): Path<LocalUser>) -> Result<Encoded<Person<
 async fn patch(
     call: &Call,
     Path(user): Path<LocalUser>,
-    body: Patch<UserDocument>,
+    body: PatchBody<UserDocument>,
 ) -> Result<Done> {
+    let lists = [("properties", "properties", None)];
+    let body = body.resolve(call, &lists, |state| {
+        json_of(&entity(
+            state,
+            &user.name,
+            state.users.get(&user.name)?,
+            false,
+        ))
+    });
+    let body = body.await?;
+
     let patched = call
         .service
         .patches

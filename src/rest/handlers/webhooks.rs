@@ -4,13 +4,14 @@ use std::time::Duration;
 
 use hearth_base::clock::Timestamp;
 use hearth_service::Service;
-use hearth_service::patch::{Patch, WebhookDocument};
+use hearth_service::patch::WebhookDocument;
 use hearth_service::webhooks::{StatedReach, WebhookStatus};
 use hearth_state::State;
 use hearth_state::webhooks::{Authorization, Settings, Webhook};
 
 use super::feed::{kinds, position};
 use super::prelude::*;
+use super::representation::PatchBody;
 use crate::bodies::DateTime;
 use crate::bodies::keys::SecretRotation;
 use crate::bodies::webhooks as body;
@@ -136,8 +137,17 @@ async fn update(
 async fn patch(
     call: &Call,
     Path(WebhookId(id)): Path<WebhookId>,
-    body: Patch<WebhookDocument>,
+    body: PatchBody<WebhookDocument>,
 ) -> Result<Done> {
+    let body = body.resolve(call, &[], |state| {
+        let webhook = state
+            .webhooks
+            .get(id)
+            .filter(|webhook| webhook.is_managed_by(&call.caller.authority))?;
+        Some(serde_json::json!(entity(&call.service, state, id, webhook)))
+    });
+    let body = body.await?;
+
     call.service
         .patches
         .patch_webhook(&call.caller, id, &body)

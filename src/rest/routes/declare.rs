@@ -42,6 +42,8 @@ impl Endpoint {
             strictness: Strictness::Lenient,
             key: None,
             is_merge_patch: false,
+            has_large_body: false,
+            is_read_only: false,
             has_duplicate_keys: false,
             version: None,
         }
@@ -68,6 +70,18 @@ impl Endpoint {
     pub(crate) const fn no_dry_run(mut self) -> Self {
         self.supports_dry_run = false;
         self
+    }
+
+    /// For a JSON body that may be as large as that of a bulk request.
+    pub(crate) const fn large_body(mut self) -> Self {
+        self.has_large_body = true;
+        self
+    }
+
+    /// For a read that needs a body.
+    pub(crate) const fn read_only(mut self) -> Self {
+        self.is_read_only = true;
+        self.no_dry_run()
     }
 
     /// For a request whose result cannot be corrected if a part of it is ignored, and for every new

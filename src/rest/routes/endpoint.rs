@@ -115,6 +115,10 @@ pub struct Endpoint {
     pub supports_dry_run: bool,
     /// Whether the body is a JSON Merge Patch (RFC 7396).
     pub is_merge_patch: bool,
+    /// Whether the bulk size limit applies to its JSON body.
+    pub(crate) has_large_body: bool,
+    /// Whether it changes nothing, although its method is not `GET`.
+    pub(crate) is_read_only: bool,
     pub(crate) has_duplicate_keys: bool,
     pub(crate) section: Section,
     pub(crate) strictness: Strictness,

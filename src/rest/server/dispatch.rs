@@ -21,6 +21,7 @@ use hearth_service::{Caller, IdempotencyKey, Service};
 use hearth_state::{Refusal, RequestId};
 
 use super::conditions::{Conditions, Tagged};
+use super::lockout::LockoutWatch;
 use super::{dry_run, pagination, permission, strict};
 use crate::entities::Format;
 use crate::error::{ApiError, ErrorKind, Result};
@@ -74,6 +75,11 @@ pub(super) trait Request {
     }
 
     fn prefers_strict(&self) -> bool;
+
+    /// Whether the client would rather be refused than lock itself or all administrators out.
+    fn refuses_lockout(&self) -> bool {
+        false
+    }
 
     fn wants_local_reads(&self) -> bool {
         false
@@ -141,6 +147,7 @@ impl Target {
             .and_then(|(route, _)| route.endpoint(method));
         endpoint.is_some_and(|endpoint| {
             endpoint.is_read()
+                || endpoint.is_read_only
                 || endpoint.scope().is_some_and(|scope| !scope.writes)
                 || matches!(
                     dry_run::applies(endpoint, &QueryString::parse(query)),
@@ -202,6 +209,9 @@ pub(super) async fn dispatch<R: Request>(
         });
     }
 
+    let lockout = LockoutWatch::start(service, endpoint, &caller);
+    caller.refuses_lockout = lockout.is_some() && request.refuses_lockout();
+
     let path = request.path();
     let local_reads = query.get("consistency") == Some("local") || request.wants_local_reads();
     let is_paginated = pagination::is_paginated(endpoint, &query);
@@ -246,8 +256,13 @@ pub(super) async fn dispatch<R: Request>(
         return Err(ErrorKind::Unavailable.about(path).retry_after(1));
     };
 
+    let response = response.map_err(|error| error.at(path))?;
+    if let Some(lockout) = lockout {
+        lockout.warn(service, &headers);
+    }
+
     Ok(Handled {
-        response: response.map_err(|error| error.at(path))?,
+        response,
         headers,
         is_local_read: local_reads,
         position: read_index.get().filter(|_| reports_position),
@@ -294,6 +309,9 @@ async fn take_body(
         RequestKind::Nothing => (Bytes::new(), None),
         RequestKind::Upload | RequestKind::File => (Bytes::new(), request.upload()),
         RequestKind::Bulk(_) | RequestKind::Lines | RequestKind::Table => {
+            (request.body(endpoint, limits.bulk_body_bytes).await?, None)
+        }
+        RequestKind::Json { .. } if endpoint.has_large_body => {
             (request.body(endpoint, limits.bulk_body_bytes).await?, None)
         }
         RequestKind::Entity(_) | RequestKind::Vcard | RequestKind::Json { .. } => {

@@ -6,6 +6,7 @@ mod docs;
 pub(crate) mod dry_run;
 pub(crate) mod idempotency;
 pub(crate) mod job_line;
+mod lockout;
 mod metrics;
 mod pagination;
 pub(crate) mod permission;

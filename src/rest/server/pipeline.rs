@@ -388,7 +388,11 @@ impl Request for Incoming<'_> {
     }
 
     fn prefers_strict(&self) -> bool {
-        strict::is_preferred(self.request)
+        strict::is_preferred(self.request, "handling", "strict")
+    }
+
+    fn refuses_lockout(&self) -> bool {
+        strict::is_preferred(self.request, "lockout", "refuse")
     }
 
     fn wants_local_reads(&self) -> bool {

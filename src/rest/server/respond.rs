@@ -155,6 +155,14 @@ pub(crate) fn error_response(error: &ApiError, info: &RequestInfo) -> HttpRespon
     for (name, value) in &error.headers {
         response.insert_header((*name, value.as_str()));
     }
+
+    if let Some(fields) = &error.fields {
+        let mut body = serde_json::json!({ "exception": body.exception, "message": body.message, "resource": body.resource });
+        fields
+            .iter()
+            .for_each(|(name, value)| body[name] = value.clone());
+        return response.json(body);
+    }
     response
         .content_type(format.content_type())
         .body(encode(&body, format))

@@ -10,8 +10,8 @@ use crate::routes::{
     Base, CONSISTENCY_PARAMETER, DRY_RUN_PARAMETER, Endpoint, Parameter, Strictness, ValueType,
 };
 
-/// Whether the request has `Prefer: handling=strict` (RFC 7240). The first `handling` counts.
-pub(super) fn is_preferred(request: &HttpRequest) -> bool {
+/// Whether the request has a preference such as `Prefer: handling=strict` (RFC 7240). The first of that name counts.
+pub(super) fn is_preferred(request: &HttpRequest, preference: &str, wanted: &str) -> bool {
     let values = request
         .headers()
         .get_all("prefer")
@@ -19,13 +19,8 @@ pub(super) fn is_preferred(request: &HttpRequest) -> bool {
     let mut preferences = values
         .flat_map(|value| value.split(','))
         .filter_map(|preference| preference.split(';').next()?.split_once('='));
-    let handling = preferences.find(|(name, _)| name.trim().eq_ignore_ascii_case("handling"));
-    handling.is_some_and(|(_, value)| {
-        value
-            .trim()
-            .trim_matches('"')
-            .eq_ignore_ascii_case("strict")
-    })
+    let found = preferences.find(|(name, _)| name.trim().eq_ignore_ascii_case(preference));
+    found.is_some_and(|(_, value)| value.trim().trim_matches('"').eq_ignore_ascii_case(wanted))
 }
 
 /// Openfire's API stays as lenient as Openfire, whatever the client prefers.

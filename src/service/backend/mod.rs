@@ -18,6 +18,7 @@ use std::future::Future;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
+use hearth_actors::Transitions;
 use hearth_base::config::Config;
 use hearth_base::ids::random_bytes;
 use hearth_base::jid::{BareJid, Domain, Localpart};
@@ -40,6 +41,7 @@ use crate::{Caller, ServiceError};
 pub struct Backend {
     pub proposer: Proposer,
     pub reads: Reads,
+    pub transitions: Transitions,
     pub cluster: Cluster,
     /// Raft metrics.
     pub gauges: Gauges,

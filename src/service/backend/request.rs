@@ -4,10 +4,12 @@ use std::fmt::Write;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use hearth_actors::Transition;
 use hearth_base::clock::Timestamp;
-
+use hearth_state::atomic::Change;
 use hearth_state::audit::{KeyBytes, NewEntry, PersonalDetails};
 use hearth_state::budget::adds_data;
+use hearth_state::jobs::Request as Part;
 use hearth_state::quotas::QuotaLimits;
 use hearth_state::{Authority, Command, Precondition, Proposal, Reply, RequestId};
 use uuid::Uuid;
@@ -31,6 +33,8 @@ pub(crate) struct Request<'a> {
 enum Origin<'a> {
     /// An administrative change with the caller's authority and without quotas, and its audit entry.
     Administration(&'a Caller, Option<AuditText>),
+    /// The same, with an audit entry that was made earlier.
+    Drafted(&'a Caller, Option<NewEntry>),
     /// The caller's authority, and the quotas of the account that the command is charged to.
     Metered(&'a Caller),
     User(&'a Caller, AuditText),
@@ -43,6 +47,7 @@ impl<'a> Origin<'a> {
     fn caller(&self) -> Option<&'a Caller> {
         match *self {
             Self::Administration(caller, _)
+            | Self::Drafted(caller, _)
             | Self::Metered(caller)
             | Self::User(caller, _)
             | Self::Privileged(caller) => Some(caller),
@@ -82,6 +87,20 @@ impl<'a> Request<'a> {
     /// retried request may execute it twice.
     pub(crate) fn unaudited(caller: &'a Caller, command: Command) -> Self {
         Self::new(Origin::Administration(caller, None), command)
+    }
+
+    /// An atomic change, whose commands have their own audit entries and preconditions.
+    pub(crate) fn change(caller: &'a Caller, change: Change) -> Self {
+        Self::unaudited(caller, change.into()).with_key(caller.idempotency_key)
+    }
+
+    /// One such command by itself.
+    pub(crate) fn part(caller: &'a Caller, part: Part) -> Self {
+        Self {
+            precondition: part.precondition,
+            ..Self::new(Origin::Drafted(caller, part.audit), part.command)
+        }
+        .with_key(caller.idempotency_key)
     }
 
     /// A change that is not administrative, with quotas and the caller's idempotency key.
@@ -147,14 +166,56 @@ impl Backend {
         &self,
         request: Request<'_>,
     ) -> Result<Reply, ServiceError> {
-        if adds_data(&request.command) {
+        let caller = request.origin.caller();
+        if adds_data(&request.command) && !caller.is_some_and(Caller::is_drafting) {
             self.check_disk_space()?;
         }
 
-        let caller = request.origin.caller();
         let waits_for_quorum = request.waits_for_quorum;
         self.submit(caller, self.proposal(request), waits_for_quorum)
             .await
+    }
+
+    /// A request as a command of an atomic change.
+    pub(crate) fn part(&self, request: Request<'_>) -> Part {
+        let Proposal {
+            command,
+            audit,
+            precondition,
+            ..
+        } = self.proposal(request);
+        Part {
+            command,
+            audit,
+            precondition,
+        }
+    }
+
+    /// Executes an atomic change, and returns the states around it if this node has applied its entry.
+    ///
+    /// # Errors
+    /// As [`Self::execute`].
+    pub(crate) async fn execute_change(
+        &self,
+        caller: &Caller,
+        change: Change,
+    ) -> Result<Option<Transition>, ServiceError> {
+        let proposal = self.proposal(Request::change(caller, change));
+        if let Some(dry_run) = &caller.dry_run {
+            let before = dry_run.state();
+            self.submit(Some(caller), proposal, false).await?;
+            return Ok(Some(Transition {
+                before,
+                after: dry_run.state(),
+            }));
+        }
+
+        if adds_data(&proposal.command) {
+            self.check_disk_space()?;
+        }
+        let watched = proposal.id.map(|id| self.transitions.watch(id));
+        self.submit(Some(caller), proposal, false).await?;
+        Ok(watched.and_then(|slot| slot.get().cloned()))
     }
 
     /// A caller's proposal goes through [`Self::write`], where a dry run or a job can intercept it.
@@ -192,7 +253,7 @@ impl Backend {
         };
 
         let quotas = match request.origin {
-            Origin::Administration(..) => QuotaLimits::default(),
+            Origin::Administration(..) | Origin::Drafted(..) => QuotaLimits::default(),
             _ => quota_limits::limits_for(&self.local(), self.domain(), &request.command),
         };
 
@@ -202,6 +263,7 @@ impl Backend {
                 (Some(caller), Some(self.audit_entry(caller, text)))
             }
             Origin::Administration(caller, None) | Origin::Metered(caller) => (Some(caller), None),
+            Origin::Drafted(caller, entry) => (Some(caller), entry),
             Origin::Privileged(_) | Origin::Node => (None, None),
         };
 

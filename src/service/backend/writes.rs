@@ -6,11 +6,13 @@
 
 use std::sync::Arc;
 
+use hearth_state::atomic::AdminAccess;
 use hearth_state::budget::{Budget, Cost};
-use hearth_state::{Command, Outcome, Proposal, Reply, State, keys, users};
+use hearth_state::{Command, Outcome, Proposal, Refusal, Reply, State, groups, keys, users};
 
 use super::Backend;
 use crate::backend::Request;
+use crate::caller::DryRun;
 use crate::{Caller, ServiceError};
 
 impl Backend {
@@ -47,6 +49,10 @@ impl Backend {
             return Ok(Ok(Reply::Done));
         }
 
+        if caller.refuses_lockout && can_lock_out(&proposal.command) {
+            Box::pin(self.refuse_lockout(caller, &proposal)).await?;
+        }
+
         if let Some(dry_run) = &caller.dry_run {
             budget.check(Cost::of(&proposal, &dry_run.state()))?;
             return dry_run.apply(proposal);
@@ -66,6 +72,25 @@ impl Backend {
         Ok(outcome)
     }
 
+    /// Tries a command on a copy of the state. Any other refusal is left to the real one.
+    async fn refuse_lockout(
+        &self,
+        caller: &Caller,
+        proposal: &Proposal,
+    ) -> Result<(), ServiceError> {
+        let before = self.read_for(caller).await?;
+        Budget::ADMINISTRATIVE.check(Cost::of(proposal, &before))?;
+
+        let copy = DryRun::new(&before);
+        drop(copy.apply(proposal.clone()));
+
+        let access = |state: &State| AdminAccess::of(state, &caller.authority, self.domain());
+        match access(&before).lockout(access(&copy.state())) {
+            Some(lockout) => Err(Refusal::AdminLockout(lockout).into()),
+            None => Ok(()),
+        }
+    }
+
     /// Removes the remaining data of deleted accounts, and the login tokens of revoked keys.
     ///
     /// # Errors
@@ -77,4 +102,21 @@ impl Backend {
         }
         Ok(())
     }
+}
+
+/// Whether the command can end a role or a login.
+fn can_lock_out(command: &Command) -> bool {
+    use groups::Command::{Delete, Leave, Patch, SetMemberships, Update};
+
+    matches!(
+        command,
+        Command::Users(users::Command::Delete(_) | users::Command::SetDelegation(_))
+            | Command::Groups(
+                Update { .. } | Patch(_) | Leave { .. } | SetMemberships { .. } | Delete(_)
+            )
+            | Command::Lockouts(_)
+            | Command::Properties(_)
+            | Command::Keys(_)
+            | Command::Atomic(_)
+    )
 }

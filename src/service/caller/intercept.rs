@@ -5,28 +5,55 @@ use std::sync::Arc;
 use hearth_base::sync::Mutex;
 use hearth_state::encoding::DecodeError;
 use hearth_state::jobs::Request;
-use hearth_state::{LogEntry, Outcome, Proposal, State};
+use hearth_state::{Authority, LogEntry, Outcome, Proposal, State};
 
 use super::Caller;
 use crate::ServiceError;
 
 /// A scratch copy of the state for a dry run. Successive commands build on each other.
 #[derive(Debug)]
-pub struct DryRun(Mutex<State>);
+pub struct DryRun {
+    state: Mutex<State>,
+    /// For the draft of an atomic change, the commands that were accepted.
+    draft: Option<CommandRecorder>,
+}
 
 impl DryRun {
     pub fn new(state: &State) -> Self {
-        Self(Mutex::new(state.clone()))
+        Self {
+            state: Mutex::new(state.clone()),
+            draft: None,
+        }
     }
 
     pub(crate) fn state(&self) -> Arc<State> {
-        let state = self.0.lock();
+        let state = self.state.lock();
         Arc::new(state.clone())
     }
 
     /// Applies a command as if it were the next log entry.
-    pub(crate) fn apply(&self, proposal: Proposal) -> Result<Outcome, ServiceError> {
-        let mut state = self.0.lock();
+    pub(crate) fn apply(&self, mut proposal: Proposal) -> Result<Outcome, ServiceError> {
+        let Some(draft) = &self.draft else {
+            return self.apply_entry(proposal, true);
+        };
+
+        // Nothing reads the audit log of a draft. Its patches get another form before format 7.
+        let recorded = proposal.clone();
+        proposal.audit = None;
+        let outcome = self.apply_entry(proposal, false)?;
+
+        if outcome.is_ok() {
+            draft.record(recorded);
+        }
+        Ok(outcome)
+    }
+
+    fn apply_entry(
+        &self,
+        proposal: Proposal,
+        checks_format: bool,
+    ) -> Result<Outcome, ServiceError> {
+        let mut state = self.state.lock();
         let entry = LogEntry {
             format: state.nodes.format(),
             proposed_after: u64::MAX,
@@ -34,10 +61,12 @@ impl DryRun {
         };
 
         // The encoding is not needed, but an entry that the log would reject must fail here too.
-        entry.encode().map_err(|error| match error {
-            DecodeError::NeedsFormat(_) => ServiceError::Temporary(error.to_string()),
-            error => ServiceError::internal(error),
-        })?;
+        if checks_format {
+            entry.encode().map_err(|error| match error {
+                DecodeError::NeedsFormat(_) => ServiceError::Temporary(error.to_string()),
+                error => ServiceError::internal(error),
+            })?;
+        }
 
         let index = state.index + 1;
         Ok(state.apply(index, entry).outcome)
@@ -91,6 +120,49 @@ impl Caller {
     pub fn into_dry_run(self, state: &State) -> Self {
         let dry_run = Some(Arc::new(DryRun::new(state)));
         Self { dry_run, ..self }
+    }
+
+    /// This caller in a dry run that checks no permissions.
+    #[must_use]
+    pub(crate) fn previewing(&self, state: &State) -> Self {
+        Self {
+            idempotency_key: None,
+            condition: None,
+            authority: Authority::Full,
+            authenticated: None,
+            recorder: None,
+            refuses_lockout: false,
+            ..self.clone()
+        }
+        .into_dry_run(state)
+    }
+
+    /// Like [`Self::previewing`], and the accepted commands are kept as the draft of an atomic change.
+    #[must_use]
+    pub(crate) fn drafting(&self, state: &State) -> Self {
+        let draft = DryRun {
+            draft: Some(CommandRecorder::default()),
+            ..DryRun::new(state)
+        };
+        Self {
+            dry_run: Some(Arc::new(draft)),
+            ..self.previewing(state)
+        }
+    }
+
+    pub(crate) fn is_drafting(&self) -> bool {
+        self.dry_run
+            .as_ref()
+            .is_some_and(|dry_run| dry_run.draft.is_some())
+    }
+
+    /// The commands that were drafted since the last call.
+    pub(crate) fn take_drafted(&self) -> Vec<Request> {
+        let draft = self
+            .dry_run
+            .as_ref()
+            .and_then(|dry_run| dry_run.draft.as_ref());
+        draft.map(CommandRecorder::take).unwrap_or_default()
     }
 
     pub fn is_dry_run(&self) -> bool {

@@ -16,7 +16,7 @@ use hearth_state::{Authority, Precondition, Refusal, State, Tags};
 use uuid::Uuid;
 
 pub(crate) use self::intercept::CommandRecorder;
-use self::intercept::DryRun;
+pub(crate) use self::intercept::DryRun;
 pub(crate) use self::snapshot::{AuthSnapshot, keeps_password_hash};
 
 #[derive(Clone, Debug)]
@@ -45,6 +45,8 @@ pub struct Caller {
     pub dry_run: Option<Arc<DryRun>>,
     /// For a job, the recorder that collects the caller's commands instead of proposing them.
     pub recorder: Option<CommandRecorder>,
+    /// Whether a write is refused if it would lock the caller or all administrators out, so that they can be asked.
+    pub refuses_lockout: bool,
 }
 
 /// A precondition of a request.
@@ -63,7 +65,7 @@ impl Condition {
     }
 
     /// Returns the precondition for a proposal, to be evaluated when the entry is applied.
-    pub(super) fn propose(&self) -> Box<Precondition> {
+    pub(crate) fn propose(&self) -> Box<Precondition> {
         self.is_proposed.store(true, Ordering::Relaxed);
         Box::new(self.precondition.clone())
     }
@@ -115,6 +117,7 @@ impl Caller {
             authenticated: None,
             dry_run: None,
             recorder: None,
+            refuses_lockout: false,
         }
     }
 

@@ -73,7 +73,7 @@ pub(crate) fn lost_group_warning(state: &State) -> Option<String> {
     })
 }
 
-fn deleted_rule_group(state: &State, party: &Party) -> Option<String> {
+pub(crate) fn deleted_rule_group(state: &State, party: &Party) -> Option<String> {
     match (party, last_members(state, party)) {
         (Party::MissingGroup(name), 0) => Some(format!(
             "a communication rule has no effect, because its group {name} is missing; choose a group for the rule, or delete it"

@@ -11,8 +11,8 @@ use hearth_state::federation::LinkId;
 use hearth_state::rooms::Address;
 use hearth_state::{Command, Refusal, Reply, State};
 
+pub(crate) use self::health::{deleted_rule_group, lost_group_warning, warning};
 pub use self::health::{last_members, lost_group};
-pub(crate) use self::health::{lost_group_warning, warning};
 use self::notation::parse_address;
 pub use self::notation::{action_name, describe, parse_action, parse_party, party_name};
 use crate::backend::Request;
@@ -110,7 +110,11 @@ pub fn explain(
 
 /// The first of this server's rooms among `recipients` that does not exist. A room that a rule names already is accepted,
 /// so that the list stays editable after the room is destroyed.
-fn unknown_room<'p>(state: &State, own: &Domain, recipients: &[&'p Party]) -> Option<&'p BareJid> {
+pub(crate) fn unknown_room<'p>(
+    state: &State,
+    own: &Domain,
+    recipients: &[&'p Party],
+) -> Option<&'p BareJid> {
     let rules = state.communication_rules.list();
     recipients.iter().find_map(|&party| {
         let Party::User(jid) = party else {

@@ -1,17 +1,16 @@
 //! Patches of shared bookmarks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use hearth_base::jid::Domain;
 use hearth_state::rooms::Address;
-use hearth_state::shared_bookmarks::Bookmark;
-use hearth_state::{Item, Refusal, State};
+use hearth_state::shared_bookmarks::{Bookmark, Command as Bookmarks, Patch as BookmarkPatch};
+use hearth_state::{Command, Refusal, State};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Document, Patch, PatchManager, check_groups, jid_of, stored_or_new};
-use crate::shared_bookmarks::MAX_NAME_CHARS;
-use crate::{Caller, Invalid, ServiceError};
+use super::{Document, Patch, PatchManager, creates, jid_of};
+use crate::shared_bookmarks::{MAX_NAME_CHARS, set_command};
+use crate::{AuditText, Caller, Invalid, ServiceError};
 
 /// The settings of a shared bookmark.
 #[derive(Serialize, Deserialize, JsonSchema)]
@@ -46,6 +45,8 @@ impl Document for BookmarkDocument {
 
     fn normalize(&mut self, _: &str) -> Result<(), Invalid> {
         self.name.take_if(|name| name.trim().is_empty());
+        Invalid::check_xml_chars(self.name.as_deref().unwrap_or_default(), "The name")?;
+
         self.groups.retain(|_, is_listed| *is_listed);
         self.users.retain(|_, is_listed| *is_listed);
         Ok(())
@@ -70,23 +71,6 @@ impl BookmarkDocument {
                 .collect(),
         }
     }
-
-    fn into_bookmark(self, state: &State, own: &Domain) -> Result<Bookmark, ServiceError> {
-        let account = |key: &String| {
-            let name = jid_of(key, own)?
-                .local_user(own)
-                .filter(|name| state.users.contains(name));
-            name.ok_or_else(|| ServiceError::from(Refusal::UserNotFound(key.clone())))
-        };
-
-        Ok(Bookmark {
-            users: self.users.keys().map(account).collect::<Result<_, _>>()?,
-            groups: self.groups.into_keys().map(Into::into).collect(),
-            name: self.name,
-            autojoin: self.autojoin,
-            is_for_everyone: self.everyone,
-        })
-    }
 }
 
 impl PatchManager {
@@ -98,27 +82,63 @@ impl PatchManager {
         room: &Address,
         patch: &Patch<BookmarkDocument>,
     ) -> Result<(), ServiceError> {
+        let own = self.backend.domain();
         let jid = room.jid();
+        let stored = |state: &State| Some(BookmarkDocument::of(state.shared_bookmarks.get(&jid)?));
+        let patch = self.with_removals(caller, patch, stored).await?;
 
-        let attempt = async |attempting: &Caller, state: &State| {
-            let stored = state
-                .shared_bookmarks
-                .get(&jid)
-                .map(|bookmark| BookmarkDocument::of(bookmark));
-            let old = stored_or_new(caller, stored, || {
-                Refusal::SharedBookmarkNotFound(jid.to_string())
-            })?;
+        let values = patch.apply(&jid, &BookmarkDocument::default())?;
+        let groups = patch.entries(BookmarkDocument::GROUPS);
+        let groups =
+            Vec::from_iter(groups.map(|name| (name.into(), values.groups.contains_key(name))));
 
-            let bookmark = patch
-                .apply(&jid, &old)?
-                .into_bookmark(state, self.backend.domain())?;
-            check_groups(patch, |name| {
-                state.groups.contains(name) || old.groups.contains_key(name)
-            })?;
-            self.bookmarks.set(attempting, room.clone(), bookmark).await
+        let mut users = Vec::new();
+        for key in patch.entries(BookmarkDocument::USERS) {
+            match (
+                jid_of(key, own)?.local_user(own),
+                values.users.contains_key(key),
+            ) {
+                (Some(name), is_listed) => users.push((name, is_listed)),
+                (None, true) => return Err(Refusal::UserNotFound(key.to_owned()).into()),
+                (None, false) => {}
+            }
+        }
+
+        if creates(caller) {
+            let state = self.backend.read_for(caller).await?;
+            if state.shared_bookmarks.get(&jid).is_some() {
+                return Err(Refusal::PreconditionFailed.into());
+            }
+
+            let bookmark = Bookmark {
+                name: values.name,
+                autojoin: values.autojoin,
+                is_for_everyone: values.everyone,
+                groups: listed(groups),
+                users: listed(users),
+            };
+            let (text, command) = set_command(&state, own, room.clone(), bookmark)?;
+            return self.execute(caller, text, command).await;
+        }
+
+        let text = AuditText::with_details(
+            format!("set the shared bookmark for {jid}"),
+            patch.audit_lines(),
+        );
+        let changes = BookmarkPatch {
+            name: patch.if_set("name", values.name),
+            autojoin: patch.if_set("autojoin", values.autojoin),
+            is_for_everyone: patch.if_set("everyone", values.everyone),
+            groups,
+            users,
         };
-
-        self.until_no_conflict(caller, Item::Bookmark(jid.clone()), attempt)
+        let command = Bookmarks::Patch((room.clone(), Box::new(changes)));
+        self.execute(caller, text, Command::SharedBookmarks(command))
             .await
     }
+}
+
+fn listed<T: Ord>(entries: Vec<(T, bool)>) -> BTreeSet<T> {
+    let listed = entries.into_iter().filter(|(_, is_listed)| *is_listed);
+    listed.map(|(entry, _)| entry).collect()
 }

@@ -66,6 +66,15 @@ impl PatchManager {
     ) -> Result<(), ServiceError> {
         let required = caller.condition.as_deref().map(Condition::propose);
 
+        // Nobody else writes to the state of a dry run.
+        if caller.is_dry_run() {
+            let state = self.backend.local_for(caller);
+            return match required.is_none_or(|required| required.holds_in(&state)) {
+                true => attempt(&self.attempting(caller, 0, &item, &state), &state).await,
+                false => Err(Refusal::PreconditionFailed.into()),
+            };
+        }
+
         // The leader learns of each commit first. With a full queue and no pause, it would starve the other nodes.
         let ticket = self.queues.join(&item);
         let mut last_write = ticket.lock.lock().await;

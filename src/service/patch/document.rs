@@ -13,6 +13,7 @@ use serde_json::{Map, Value, json};
 use super::merge::merge;
 use super::schema::{self, patch_schema};
 use crate::Invalid;
+use crate::groups::truncated_list;
 
 /// The settings of an item. Its default is the document of a new item.
 pub trait Document: Default + Serialize + DeserializeOwned + JsonSchema {
@@ -34,6 +35,12 @@ pub trait Document: Default + Serialize + DeserializeOwned + JsonSchema {
 
 /// A JSON Merge Patch that fits the schema of `D`. It can contain a password, so it has no `Debug`.
 pub struct Patch<D>(Value, PhantomData<fn() -> D>);
+
+impl<D> Clone for Patch<D> {
+    fn clone(&self) -> Self {
+        Self(self.0.clone(), PhantomData)
+    }
+}
 
 impl<D: Document> Patch<D> {
     /// # Errors
@@ -88,10 +95,66 @@ impl<D: Document> Patch<D> {
         entries.into_iter().flat_map(Map::keys).map(String::as_str)
     }
 
-    /// The entries of the object `field`, if the patch has nothing else.
-    pub(super) fn only(&self, field: Option<&str>) -> Option<&Map<String, Value>> {
-        let fields = self.0.as_object().filter(|fields| fields.len() == 1)?;
-        fields.get(field?)?.as_object()
+    /// The entries of the object `field` with their new values, which are `null` for a removal.
+    pub(crate) fn entry_values(&self, field: Option<&str>) -> impl Iterator<Item = (&str, &Value)> {
+        let entries = field.and_then(|field| self.0[field].as_object());
+        entries
+            .into_iter()
+            .flatten()
+            .map(|(key, value)| (key.as_str(), value))
+    }
+
+    /// `value`, if the patch has this field.
+    pub(super) fn if_set<T>(&self, field: &str, value: T) -> Option<T> {
+        self.0.get(field).map(|_| value)
+    }
+
+    /// Whether it sets an object of users or groups to `null`.
+    pub(super) fn clears_entries(&self) -> bool {
+        [D::USERS, D::GROUPS]
+            .into_iter()
+            .flatten()
+            .any(|field| self.removes(field))
+    }
+
+    /// Replaces such a `null` with a removal for each entry of `old`.
+    pub(super) fn with_cleared_entries(mut self, old: &D) -> Self {
+        let old = json!(old);
+
+        for field in [D::USERS, D::GROUPS].into_iter().flatten() {
+            if self.removes(field) {
+                let keys = old[field].as_object().into_iter().flat_map(Map::keys);
+                self.0[field] = keys.map(|key| (key.as_str(), Value::Null)).collect();
+            }
+        }
+        self
+    }
+
+    /// A line for each field, for the audit log. It omits a password, and the end of a long list.
+    pub(super) fn audit_lines(&self) -> Vec<String> {
+        let text = |value: &Value| match value {
+            Value::Null => "none".to_owned(),
+            Value::String(text) => text.clone(),
+            other => other.to_string(),
+        };
+        let line = |(field, value): (&String, &Value)| match value {
+            Value::Object(entries) => {
+                let entries = entries
+                    .iter()
+                    .map(|(key, value)| format!("{key} = {}", text(value)));
+                format!(
+                    "changed {field}: {}",
+                    truncated_list(&Vec::from_iter(entries))
+                )
+            }
+            value => format!("{field} = {}", text(value)),
+        };
+
+        let fields = self.0.as_object().into_iter().flatten();
+        fields
+            .filter(|(field, _)| *field != "password")
+            .map(line)
+            .collect()
     }
 
     /// Whether the patch sets this field to `null`.

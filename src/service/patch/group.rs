@@ -3,15 +3,14 @@
 use std::collections::BTreeMap;
 
 use hearth_base::jid::{BareJid, Domain};
-use hearth_state::groups::{Command as Groups, Definition, Group, Role, Sharing};
-use hearth_state::{Command, Item, Refusal, State};
+use hearth_state::groups::{
+    Command as Groups, Definition, Group, Patch as GroupPatch, Role, Sharing,
+};
+use hearth_state::{Command, Refusal, State};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{
-    Document, Patch, PatchManager, changed_entries, check_groups, jid_of, stored_or_new, user_key,
-};
-use crate::backend::Request;
+use super::{Document, Patch, PatchManager, creates, jid_of, user_key};
 use crate::groups::{
     DESCRIPTION_MAX, DISPLAY_NAME_MAX, MEMBER_MAX, check_name, check_sharing, details,
 };
@@ -99,33 +98,12 @@ impl GroupDocument {
             .collect();
     }
 
-    /// `None` if the users with this role are those of `old`, so that a large group stays out of the log.
-    fn changed_list(
-        &self,
-        old: &Self,
-        role: MemberRole,
-        own: &Domain,
-    ) -> Result<Option<Vec<BareJid>>, Invalid> {
-        if self.with_role(role).eq(old.with_role(role)) {
-            return Ok(None);
-        }
-
-        let jids = self.with_role(role).map(|key| {
-            let jid = jid_of(key, own)?;
-            match jid.chars().count() > MEMBER_MAX && !old.members.contains_key(key) {
-                true => Err(Invalid::field(
-                    ["members", key],
-                    format!("is longer than {MEMBER_MAX} characters as a JID"),
-                )),
-                false => Ok(jid),
-            }
-        });
-        jids.collect::<Result<_, _>>().map(Some)
-    }
-
-    fn with_role(&self, role: MemberRole) -> impl Iterator<Item = &str> {
-        let members = self.members.iter().filter(move |(_, own)| **own == role);
-        members.map(|(key, _)| key.as_str())
+    /// The role that a patch with these values gives the user `key`.
+    fn role_of(&self, key: &str) -> Option<Role> {
+        self.members.get(key).map(|role| match role {
+            MemberRole::Member => Role::Member,
+            MemberRole::Admin => Role::Admin,
+        })
     }
 }
 
@@ -139,56 +117,108 @@ impl PatchManager {
         patch: &Patch<GroupDocument>,
     ) -> Result<(), ServiceError> {
         let own = self.backend.domain();
+        let stored = |state: &State| Some(GroupDocument::of(state.groups.get(name)?, own));
+        let patch = self.with_removals(caller, patch, stored).await?;
 
-        let attempt = async |attempting: &Caller, state: &State| {
-            let stored = state
+        let values = patch.apply(name, &GroupDocument::default())?;
+        let members = self.members(caller, name, &patch, &values)?;
+        if creates(caller) {
+            return self
+                .create_group(caller, name, &patch, &values, &members)
+                .await;
+        }
+
+        let others = patch
+            .entries(GroupDocument::GROUPS)
+            .filter(|other| *other != name);
+        let command = Groups::Patch(Box::new(GroupPatch {
+            name: name.to_owned(),
+            description: patch.if_set("description", values.description.as_deref().map(Into::into)),
+            shared: patch.if_set("shared", values.shared),
+            display_name: patch.if_set(
+                "displayName",
+                values.display_name.as_deref().map(Into::into),
+            ),
+            with_everybody: patch.if_set("sharedWithEverybody", values.shared_with_everybody),
+            with_groups: others
+                .map(|other| (other.into(), values.shared_with_groups.contains_key(other)))
+                .collect(),
+            members,
+        }));
+
+        let text = AuditText::with_details(format!("edited group {name}"), patch.audit_lines());
+        self.execute(caller, text, Command::Groups(command)).await
+    }
+
+    /// The users that a patch names, with their new roles.
+    fn members(
+        &self,
+        caller: &Caller,
+        name: &str,
+        patch: &Patch<GroupDocument>,
+        values: &GroupDocument,
+    ) -> Result<Vec<(BareJid, Option<Role>)>, Invalid> {
+        // A directory can have added a member with a longer name.
+        let state = self.backend.local_for(caller);
+        let is_member = |jid: &BareJid| {
+            state
                 .groups
                 .get(name)
-                .map(|group| GroupDocument::of(group, own));
-            let old = stored_or_new(caller, stored, || Refusal::GroupNotFound(name.to_owned()))?;
-            let new = patch.apply(name, &old)?;
-
-            let definition = Definition {
-                description: new.description.as_deref().map(Into::into),
-                shared: new.shared,
-                admins: new.changed_list(&old, MemberRole::Admin, own)?,
-                members: new.changed_list(&old, MemberRole::Member, own)?,
-                sharing: Some(new.sharing()).filter(|sharing| *sharing != old.sharing()),
-            };
-            let mut lines = details(&definition);
-            lines.extend(changed_entries("members", &old.members, &new.members));
-
-            let (summary, command) = if state.groups.contains(name) {
-                (
-                    format!("edited group {name}"),
-                    Groups::Update {
-                        name: name.to_owned(),
-                        definition,
-                    },
-                )
-            } else {
-                check_name(name)?;
-                (
-                    format!("created new group {name}"),
-                    Groups::Create {
-                        name: name.to_owned(),
-                        definition,
-                    },
-                )
-            };
-            check_groups(patch, |other| {
-                other == name
-                    || state.groups.contains(other)
-                    || old.shared_with_groups.contains_key(other)
-            })?;
-
-            let text = AuditText::with_details(summary, lines);
-            self.backend
-                .execute(Request::audited(attempting, text, Command::Groups(command)))
-                .await
+                .is_some_and(|group| group.role(jid).is_some())
         };
 
-        self.until_no_conflict(caller, Item::Group(name.to_owned()), attempt)
-            .await
+        let member = |key| {
+            let jid = jid_of(key, self.backend.domain())?;
+            let role = values.role_of(key);
+            if role.is_some() && jid.chars().count() > MEMBER_MAX && !is_member(&jid) {
+                let problem = format!("is longer than {MEMBER_MAX} characters as a JID");
+                return Err(Invalid::field(["members", key], problem));
+            }
+            Ok((jid, role))
+        };
+        patch.entries(GroupDocument::USERS).map(member).collect()
+    }
+
+    async fn create_group(
+        &self,
+        caller: &Caller,
+        name: &str,
+        patch: &Patch<GroupDocument>,
+        values: &GroupDocument,
+        members: &[(BareJid, Option<Role>)],
+    ) -> Result<(), ServiceError> {
+        let state = self.backend.read_for(caller).await?;
+        if state.groups.contains(name) {
+            return Err(Refusal::PreconditionFailed.into());
+        }
+
+        check_name(name)?;
+        let mut others = patch.entries(GroupDocument::GROUPS);
+        if let Some(missing) = others.find(|other| *other != name && !state.groups.contains(other))
+        {
+            return Err(Refusal::GroupNotFound(missing.to_owned()).into());
+        }
+
+        let with_role = |role| {
+            let members = members.iter().filter(|(_, own)| *own == Some(role));
+            Some(members.map(|(jid, _)| jid.clone()).collect())
+        };
+        let definition = Definition {
+            description: values.description.as_deref().map(Into::into),
+            shared: values.shared,
+            admins: with_role(Role::Admin),
+            members: with_role(Role::Member),
+            sharing: Some(values.sharing()).filter(|sharing| *sharing != Sharing::default()),
+        };
+
+        let text =
+            AuditText::with_details(format!("created new group {name}"), details(&definition));
+        let name = name.to_owned();
+        self.execute(
+            caller,
+            text,
+            Command::Groups(Groups::Create { name, definition }),
+        )
+        .await
     }
 }

@@ -5,20 +5,16 @@ use std::collections::BTreeMap;
 use hearth_base::jid::Domain;
 use hearth_state::affiliations::{Affiliate, Affiliation};
 use hearth_state::rooms::{
-    Address, AffiliationEntry, AllowPm, Command as Rooms, Definition, Grant, Password, Role, Room,
-    Settings, UserOrGroup,
+    Address, AffiliationEntry, AllowPm, Command as Rooms, Definition, Password, Patch as RoomPatch,
+    Role, Room, Settings, SettingsPatch, UserOrGroup,
 };
-use hearth_state::{Command, Item, Refusal, State};
+use hearth_state::{Command, Refusal, State};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
 use super::schema::list_of;
-use super::{
-    Document, Patch, PatchManager, changed_entries, check_groups, creates, jid_of, stored_or_new,
-    user_key,
-};
-use crate::backend::Request;
-use crate::rooms::{NAME_MAX, TEXT_MAX, default_owner, details, may_create};
+use super::{Document, Patch, PatchManager, creates, jid_of, user_key};
+use crate::rooms::{NAME_MAX, TEXT_MAX, default_owner, may_create};
 use crate::{AuditText, Caller, Invalid, ServiceError};
 
 /// The settings and the affiliations of a room.
@@ -200,30 +196,73 @@ impl RoomDocument {
         }
     }
 
-    /// In the order of a [`Definition`].
-    fn entries(&self, own: &Domain) -> Result<Vec<AffiliationEntry>, Invalid> {
-        let mut entries = Vec::new();
-        for affiliation in Affiliation::ALL {
-            let has_it = |(_, own): &(&String, &String)| *own == affiliation.as_str();
-            let entry = |name| AffiliationEntry {
-                affiliation,
-                name,
-                must_be_unique: false,
-            };
-
-            for (key, _) in self.affiliations.iter().filter(has_it) {
-                entries.push(entry(UserOrGroup::Jid(jid_of(key, own)?.into())));
-            }
-            for (name, _) in self.group_affiliations.iter().filter(has_it) {
-                entries.push(entry(UserOrGroup::Group(name.clone())));
-            }
+    /// The values of the settings that `patch` has.
+    fn settings_patch(&self, patch: &Patch<Self>) -> SettingsPatch {
+        let new = self.settings();
+        SettingsPatch {
+            natural_name: patch.if_set("naturalName", new.natural_name),
+            description: patch.if_set("description", new.description),
+            password: patch.if_set("password", new.password),
+            max_users: patch.if_set("maxUsers", new.max_users),
+            persistent: patch.if_set("persistent", new.persistent),
+            public: patch.if_set("publicRoom", new.public),
+            registration_enabled: patch.if_set("registrationEnabled", new.registration_enabled),
+            can_anyone_discover_jid: patch
+                .if_set("canAnyoneDiscoverJID", new.can_anyone_discover_jid),
+            can_occupants_change_subject: patch.if_set(
+                "canOccupantsChangeSubject",
+                new.can_occupants_change_subject,
+            ),
+            can_occupants_invite: patch.if_set("canOccupantsInvite", new.can_occupants_invite),
+            can_change_nickname: patch.if_set("canChangeNickname", new.can_change_nickname),
+            log_enabled: patch.if_set("logEnabled", new.log_enabled),
+            login_restricted_to_nickname: patch.if_set(
+                "loginRestrictedToNickname",
+                new.login_restricted_to_nickname,
+            ),
+            members_only: patch.if_set("membersOnly", new.members_only),
+            moderated: patch.if_set("moderated", new.moderated),
+            broadcast: patch.if_set("broadcastPresenceRoles", new.broadcast),
+            allow_pm: patch.if_set("allowPM", new.allow_pm),
         }
-        Ok(entries)
+    }
+}
+
+/// The users and groups that a patch names, with their new affiliations. The order is that of a [`Definition`].
+fn affiliations(
+    patch: &Patch<RoomDocument>,
+    own: &Domain,
+) -> Result<Vec<(Affiliate, Option<Affiliation>)>, Invalid> {
+    let position = |value: &serde_json::Value| {
+        Affiliation::ALL
+            .iter()
+            .position(|one| value == one.as_str())
+    };
+
+    let mut entries = Vec::new();
+    for (key, value) in patch.entry_values(RoomDocument::USERS) {
+        entries.push((Affiliate::User(jid_of(key, own)?), position(value)));
+    }
+    for (name, value) in patch.entry_values(RoomDocument::GROUPS) {
+        entries.push((Affiliate::Group(name.to_owned()), position(value)));
     }
 
-    fn has_same_affiliations(&self, other: &Self) -> bool {
-        self.affiliations == other.affiliations
-            && self.group_affiliations == other.group_affiliations
+    entries.sort_by_key(|(_, position)| *position);
+    let with_affiliation = |(affiliate, position): (_, Option<usize>)| {
+        (affiliate, position.map(|at| Affiliation::ALL[at]))
+    };
+    Ok(entries.into_iter().map(with_affiliation).collect())
+}
+
+pub(super) fn entry(affiliate: Affiliate, affiliation: Affiliation) -> AffiliationEntry {
+    let name = match affiliate {
+        Affiliate::User(jid) => UserOrGroup::Jid(jid.into()),
+        Affiliate::Group(name) => UserOrGroup::Group(name),
+    };
+    AffiliationEntry {
+        affiliation,
+        name,
+        must_be_unique: false,
     }
 }
 
@@ -240,161 +279,82 @@ impl PatchManager {
         invite: bool,
     ) -> Result<(), ServiceError> {
         let own = self.backend.domain();
-
-        // A grant does not depend on the rest of the room, so it neither conflicts nor takes longer in a large one.
-        if let Some((text, grant)) =
-            as_grant(own, address, patch, invite)?.filter(|_| !creates(caller))
-        {
-            let command = Command::Rooms(Rooms::Grant(grant));
-            return self
-                .backend
-                .execute(Request::audited(caller, text, command))
-                .await;
+        let stored = |state: &State| {
+            Some(RoomDocument::of(
+                state.rooms.get(&address.service, &address.room)?,
+                own,
+            ))
+        };
+        let patch = self.with_removals(caller, patch, stored).await?;
+        if creates(caller) {
+            return self.create_room(caller, address, &patch, invite).await;
         }
 
-        let attempt = async |attempting: &Caller, state: &State| {
-            let room = state.rooms.get(&address.service, &address.room);
-            let old =
-                stored_or_new(
-                    caller,
-                    room.map(|room| RoomDocument::of(room, own)),
-                    || match state.services.get(&address.service) {
-                        Some(_) => Refusal::RoomNotFound(address.room.to_string()),
-                        None => Refusal::ServiceNotFound(address.service.to_string()),
-                    },
-                )?;
-
-            let new = patch.apply(&address.room, &old)?;
-            let definition = definition(state, own, address, &new, invite)?;
-            check_groups(patch, |name| {
-                // A deleted group lives on in the rooms that ban it.
-                let is_banned = || {
-                    state
-                        .rooms
-                        .banning(&Affiliate::Group(name.to_owned()))
-                        .next()
-                        .is_some()
-                };
-                state.groups.contains(name)
-                    || old.group_affiliations.contains_key(name)
-                    || is_banned()
-            })?;
-
-            let verb = if room.is_some() {
-                "updated"
-            } else {
-                "created new"
-            };
-            let mut lines = details(&definition).to_vec();
-            lines.extend(changed_entries(
-                "affiliations",
-                &old.affiliations,
-                &new.affiliations,
-            ));
-            lines.extend(changed_entries(
-                "group affiliations",
-                &old.group_affiliations,
-                &new.group_affiliations,
-            ));
-            let text = AuditText::with_details(format!("{verb} MUC room {}", address.room), lines);
-
-            // The smaller command keeps thousands of unchanged affiliations out of the log.
-            let command = match room.is_some()
-                && new.subject == old.subject
-                && new.has_same_affiliations(&old)
-            {
-                true => Rooms::Configure {
-                    address: address.clone(),
-                    by: None,
-                    settings: Box::new(definition.settings),
-                },
-                false => Rooms::Define(Box::new(definition)),
-            };
-            self.backend
-                .execute(Request::audited(attempting, text, Command::Rooms(command)))
-                .await
-        };
-
-        self.until_no_conflict(caller, Item::Room(address.clone()), attempt)
-            .await
+        let values = patch.apply(&address.room, &RoomDocument::default())?;
+        let command = Rooms::Patch(Box::new(RoomPatch {
+            address: address.clone(),
+            settings: values.settings_patch(&patch),
+            subject: patch.if_set("subject", values.subject.as_deref().map(Into::into)),
+            affiliations: affiliations(&patch, own)?,
+            invite,
+        }));
+        let text = AuditText::with_details(
+            format!("updated MUC room {}", address.room),
+            patch.audit_lines(),
+        );
+        self.execute(caller, text, Command::Rooms(command)).await
     }
-}
 
-/// The equivalent of a patch that gives some users the same affiliation, and does nothing else.
-fn as_grant(
-    own: &Domain,
-    address: &Address,
-    patch: &Patch<RoomDocument>,
-    invite: bool,
-) -> Result<Option<(AuditText, Grant)>, Invalid> {
-    let Some(entries) = patch
-        .only(RoomDocument::USERS)
-        .filter(|entries| !entries.is_empty())
-    else {
-        return Ok(None);
-    };
-    let is_common =
-        |affiliation: &Affiliation| entries.values().all(|value| value == affiliation.as_str());
-    let Some(affiliation) = Affiliation::ALL.into_iter().find(is_common) else {
-        return Ok(None);
-    };
+    async fn create_room(
+        &self,
+        caller: &Caller,
+        address: &Address,
+        patch: &Patch<RoomDocument>,
+        invite: bool,
+    ) -> Result<(), ServiceError> {
+        let own = self.backend.domain();
+        let state = self.backend.read_for(caller).await?;
+        if state.rooms.get(&address.service, &address.room).is_some() {
+            return Err(Refusal::PreconditionFailed.into());
+        }
 
-    let names = entries
-        .keys()
-        .map(|key| Ok(UserOrGroup::Jid(jid_of(key, own)?.into())));
-    let grant = Grant {
-        address: address.clone(),
-        affiliation,
-        names: names.collect::<Result<_, Invalid>>()?,
-        replace: false,
-        invite,
-    };
-
-    let details = changed_entries(
-        "affiliations",
-        &BTreeMap::new(),
-        &entries.clone().into_iter().collect(),
-    );
-    let text = AuditText::with_details(
-        format!("updated MUC room {}", address.room),
-        Vec::from_iter(details),
-    );
-    Ok(Some((text, grant)))
-}
-
-fn definition(
-    state: &State,
-    own: &Domain,
-    address: &Address,
-    new: &RoomDocument,
-    invite: bool,
-) -> Result<Definition, Invalid> {
-    let mut affiliations = new.entries(own)?;
-
-    let is_new = state.rooms.get(&address.service, &address.room).is_none();
-    if is_new
-        && affiliations
+        let granted = affiliations(patch, own)?.into_iter();
+        let granted =
+            granted.filter_map(|(affiliate, affiliation)| Some(entry(affiliate, affiliation?)));
+        let mut affiliations = Vec::from_iter(granted);
+        if affiliations
             .first()
             .is_none_or(|first| first.affiliation != Affiliation::Owner)
-    {
-        let owner = AffiliationEntry {
-            affiliation: Affiliation::Owner,
-            name: default_owner(own)?,
-            must_be_unique: false,
-        };
-        affiliations.insert(0, owner);
-    }
+        {
+            let owner = AffiliationEntry {
+                affiliation: Affiliation::Owner,
+                name: default_owner(own)?,
+                must_be_unique: false,
+            };
+            affiliations.insert(0, owner);
+        }
 
-    Ok(Definition {
-        address: address.clone(),
-        service: None,
-        permitted: may_create(state, own, affiliations.first().map(|first| &first.name)),
-        settings: new.settings(),
-        subject: new.subject.as_deref().map(Into::into),
-        created: None,
-        modified: None,
-        affiliations,
-        invite,
-        imported: None,
-    })
+        let values = patch.apply(&address.room, &RoomDocument::default())?;
+        let definition = Definition {
+            address: address.clone(),
+            service: None,
+            permitted: may_create(&state, own, affiliations.first().map(|first| &first.name)),
+            settings: values.settings(),
+            subject: values.subject.as_deref().map(Into::into),
+            created: None,
+            modified: None,
+            affiliations,
+            invite,
+            imported: None,
+        };
+
+        let summary = format!("created new MUC room {}", address.room);
+        let text = AuditText::with_details(summary, patch.audit_lines());
+        self.execute(
+            caller,
+            text,
+            Command::Rooms(Rooms::Define(Box::new(definition))),
+        )
+        .await
+    }
 }

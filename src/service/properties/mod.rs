@@ -19,7 +19,9 @@ use hearth_base::jid::Domain;
 use hearth_state::properties::CLUSTER_KEY;
 pub use property::Property;
 pub use validation::{invalid_values, validate, warn_about_invalid_values, warning};
-pub(crate) use values::{MASK, awaiting_restart, list_contains_user, startup_values};
+pub(crate) use values::{
+    MASK, awaiting_restart, is_flag_or_number, list_contains_user, startup_values,
+};
 pub use values::{
     displayed_stored_value, displayed_value, exists, is_listed, is_masked, is_secret_key, keys,
 };

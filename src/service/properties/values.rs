@@ -64,7 +64,7 @@ pub fn is_secret_key(key: &str) -> bool {
 }
 
 /// These are never secret, even if the key looks like it, as `register.password` does.
-fn is_flag_or_number(key: &str) -> bool {
+pub(crate) fn is_flag_or_number(key: &str) -> bool {
     let kind = registry::find(key).map(|registered| registered.kind);
     matches!(kind, Some(Kind::Bool | Kind::Number))
 }

@@ -1,8 +1,6 @@
 //! Saves several properties at once: all of them or none, and only if nobody else has changed them.
 
-use std::collections::BTreeMap;
-
-use hearth_state::properties::{Command as Change, Edit, MAX_EDITS, canonical_key};
+use hearth_state::properties::{Command as Change, Edit, canonical_key};
 use hearth_state::{Command, State};
 
 use super::PropertyManager;
@@ -26,53 +24,23 @@ impl PropertyManager {
         self.save_edits(caller, edits).await
     }
 
-    /// Sets or deletes several properties at once. Unlike [`Self::delete_property`], it leaves those below a deleted one.
-    ///
-    /// # Errors
-    /// As [`Self::set_property`], and `PreconditionFailed` if one of them is changed at the same time.
-    pub async fn patch_properties(
+    /// Validates an entry of a patch, and returns the value to store. `None` deletes the property.
+    pub(crate) fn validated_patch(
         &self,
-        caller: &Caller,
-        patch: BTreeMap<String, Option<String>>,
-    ) -> Result<(), ServiceError> {
-        if patch.len() > MAX_EDITS {
-            return Err(Invalid::Request(format!(
-                "a patch can name at most {MAX_EDITS} properties"
-            ))
-            .into());
+        key: &str,
+        value: Option<String>,
+    ) -> Result<Option<String>, ServiceError> {
+        Invalid::check_xml_chars(key, "The property key")?;
+        if key != canonical_key(key) {
+            return Err(Invalid::field([key], "begins or ends with a space or a dot").into());
+        }
+        if value.is_none() && [DOMAIN.key, API_SECRET.key].contains(&key) {
+            return Err(Invalid::field([key], "cannot be deleted").into());
         }
 
-        let state = self.backend.read_for(caller).await?;
-        let mut edits = Vec::new();
-        for (key, value) in patch {
-            Invalid::check_xml_chars(&key, "The property key")?;
-            if key != canonical_key(&key) {
-                return Err(Invalid::field([key], "begins or ends with a space or a dot").into());
-            }
-            if value.is_none() && [DOMAIN.key, API_SECRET.key].contains(&key.as_str()) {
-                return Err(Invalid::field([key], "cannot be deleted").into());
-            }
-
-            let new = value
-                .map(|value| self.validated_property(&key, value))
-                .transpose()?;
-            edits.push(Edit {
-                old: state.properties.value(&key).map(str::to_owned),
-                new: new.map(|value| self.with_first_admin(&key, value)),
-                key,
-            });
-        }
-
-        // Also without a change, because only the log checks the caller's authority, and success would confirm a secret.
-        let keys = Vec::from_iter(edits.iter().map(|edit| edit.key.as_str()));
-        let text = audit_text(&keys);
-        self.backend
-            .execute(Request::audited(
-                caller,
-                text,
-                Command::Properties(Change::Edit(edits)),
-            ))
-            .await
+        value
+            .map(|value| self.validated_property(key, value))
+            .transpose()
     }
 
     /// Validates the values that differ from those of `seen`.
@@ -109,7 +77,7 @@ impl PropertyManager {
             return Ok(0);
         }
 
-        let text = audit_text(&keys);
+        let text = edit_text(&keys);
         let command = Command::Properties(Change::Edit(edits));
         self.backend
             .execute(Request::audited(caller, text, command))
@@ -118,7 +86,7 @@ impl PropertyManager {
     }
 }
 
-fn audit_text(keys: &[&str]) -> AuditText {
+pub(crate) fn edit_text(keys: &[&str]) -> AuditText {
     let noun = if keys.len() == 1 {
         "property"
     } else {

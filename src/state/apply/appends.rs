@@ -23,6 +23,10 @@ impl Appends {
         }
     }
 
+    pub(super) fn discard(&mut self) {
+        *self = Self::new(None);
+    }
+
     /// Taken after all effects, so that the entry includes their notes.
     pub(super) fn take_audit_entry(&mut self) -> Option<NewEntry> {
         let entry = self.audit.take()?;

@@ -347,8 +347,12 @@ fn scopes(command: &Command, rules: FormatRules) -> Vec<Scope> {
         Command::Components(_) => Area::Components,
         Command::Federation(_) => Area::Federation,
         // An audit note records something done outside the Raft log. A login or a webhook belongs
-        // to the caller. The lines of a job are checked one by one.
-        Command::Audit(_) | Command::Logins(_) | Command::Webhooks(_) | Command::Jobs(_) => {
+        // to the caller. The lines of a job and the commands of a change are checked one by one.
+        Command::Audit(_)
+        | Command::Logins(_)
+        | Command::Webhooks(_)
+        | Command::Jobs(_)
+        | Command::Atomic(_) => {
             return Vec::new();
         }
     };
@@ -386,11 +390,12 @@ fn accounts(cx: &Context, command: &Command) -> Vec<Localpart> {
 
 /// The groups that a command names.
 fn groups(command: &Command) -> impl Iterator<Item = &String> {
-    use groups::Command::{Create, Delete, Join, Leave, SetMemberships, Update};
+    use groups::Command::{Create, Delete, Join, Leave, Patch, SetMemberships, Update};
     let named = match command {
         Command::Groups(Create { name, .. } | Update { name, .. } | Delete(name)) => {
             std::slice::from_ref(name)
         }
+        Command::Groups(Patch(patch)) => std::slice::from_ref(&patch.name),
         Command::Groups(
             Join { groups, .. } | SetMemberships { groups, .. } | Leave { groups, .. },
         ) => groups,
@@ -445,12 +450,13 @@ fn can_remove_files(command: &Command, rules: FormatRules) -> bool {
 
 /// Whether the command can change this property, or one below it.
 fn can_change(command: &properties::Command, property: &str) -> bool {
-    use properties::Command::{Delete, Edit, Seed, Set, SetAdminRole, Update};
+    use properties::Command::{Delete, Edit, Patch, Seed, Set, SetAdminRole, Update};
     match command {
         Set { key, .. } | Update { key, .. } => is_below(properties::canonical_key(key), property),
         // Deleting a property also deletes everything below it.
         Delete { key, .. } => is_below(key, property) || is_below(property, key),
         Edit(edits) => edits.iter().any(|edit| is_below(&edit.key, property)),
+        Patch(values) => values.iter().any(|(key, _)| is_below(key, property)),
         Seed(_) | SetAdminRole(_) => true,
     }
 }

@@ -96,6 +96,7 @@ fn changes_owned_fields(changes: &Changes, user: &User) -> bool {
 fn groups(command: &Groups) -> Box<dyn Iterator<Item = &String> + '_> {
     match command {
         Groups::Update { name, .. } | Groups::Delete(name) => Box::new(std::iter::once(name)),
+        Groups::Patch(patch) => Box::new(std::iter::once(&patch.name)),
         Groups::Join { groups, .. }
         | Groups::Leave { groups, .. }
         | Groups::SetMemberships { groups, .. } => Box::new(groups.iter()),
@@ -112,6 +113,7 @@ fn group_owner<'f>(command: &Groups, reads: &'f ReadSet) -> Option<&'f str> {
         let entry = group.entry.as_ref()?;
         let is_owned = match command {
             Groups::Update { definition, .. } => changes_owned_definition(definition, group),
+            Groups::Patch(patch) => patch.changes_definition(group),
             Groups::Delete(_) => entry.missing_since.is_none(),
             Groups::Join { jid, .. } | Groups::SetMemberships { jid, .. } => {
                 group.role(jid).is_none()

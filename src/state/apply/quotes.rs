@@ -51,6 +51,7 @@ impl Refusal {
             | DomainInUse(text)
             | FederationRuleNotFound(text) => std::slice::from_mut(text),
             AffiliatesTwice(all) => all,
+            InChange((_, refusal)) => refusal.quotes(),
             // A JID has a limit of its own.
             ContactNotFound(_) | ContactExists(_) | RosterFull(_) => &mut [],
             RequestMismatch
@@ -59,6 +60,9 @@ impl Refusal {
             | PreconditionFailed
             | AdministratorsOnly
             | AdministratorLimited
+            | AdminLockout(_)
+            | NotAtomic
+            | BookmarkForNobody
             | KeyRevoked
             | ExceedsOwnPermissions
             | Blocked

@@ -10,6 +10,7 @@ use hearth_base::jid::{BareJid, Localpart};
 use hearth_base::scopes::Scope;
 use serde::{Deserialize, Serialize};
 
+use crate::atomic::AdminLockout;
 use crate::pubsub::Fault;
 use crate::quotas::QuotaExceeded;
 use crate::{Exceeded, files, groups, nodes, properties, rosters};
@@ -246,6 +247,19 @@ pub enum Refusal {
     #[error("only an administrator whose role has no expiry and no allowed addresses can do that")]
     #[serde(serialize_with = "Since::<6>::unit")]
     AdministratorLimited,
+    /// The command at this position of an atomic change was refused.
+    #[error("{}", .0.1)]
+    #[serde(serialize_with = "Since::<7>::variant")]
+    InChange((u32, Box<Refusal>)),
+    #[error(transparent)]
+    #[serde(serialize_with = "Since::<7>::variant")]
+    AdminLockout(AdminLockout),
+    #[error("this command cannot be part of an atomic change")]
+    #[serde(serialize_with = "Since::<7>::unit")]
+    NotAtomic,
+    #[error("a shared bookmark must be for groups, for users or for everyone")]
+    #[serde(serialize_with = "Since::<7>::unit")]
+    BookmarkForNobody,
 }
 
 impl Refusal {

@@ -5,8 +5,8 @@
 use std::fmt::{self, Write};
 
 use crate::{
-    Authority, Command, Proposal, blocks, devices, files, jobs, logins, messages, private, pubsub,
-    rooms, rosters, sessions, vcards,
+    Authority, Command, Proposal, atomic, blocks, devices, files, jobs, logins, messages, private,
+    pubsub, rooms, rosters, sessions, vcards,
 };
 
 impl Proposal {
@@ -91,6 +91,9 @@ fn sender(command: &Command) -> Option<String> {
         Command::Devices(devices::Command::LogIn(visit)) => &visit.user,
         Command::Devices(devices::Command::End(ending)) => &ending.user,
         Command::Files(files::Command::Add(upload)) => &upload.file.owner.name(),
+        Command::Atomic(atomic::Command::Apply(change)) => {
+            &change.requests.first()?.audit.as_ref()?.username
+        }
         Command::Jobs(jobs::Command::Begin(job)) => &job.issuer.name,
         Command::Jobs(jobs::Command::Start(job) | jobs::Command::RunNextChunk(job)) => {
             return Some(format!("job {job}"));

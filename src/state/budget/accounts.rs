@@ -94,6 +94,7 @@ pub(super) fn groups(command: &groups::Command, size: usize, state: &State) -> C
         SetMemberships { jid, groups } => each(groups.len() + state.groups.of(jid).count()),
         SyncFromDirectory(groups) => each(groups.len()) + Cost::bulk(size),
         Create { .. } => Cost::bulk(size),
+        Patch(_) => each(1) + Cost::bulk(size),
     }
 }
 

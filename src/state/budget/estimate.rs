@@ -3,10 +3,13 @@
 //! The matches here and in the sibling modules have no wildcard, so a new command does not compile
 //! until it has an estimate.
 
+use hearth_base::jid::Domain;
+
 use super::sizes::{ENVELOPE_BYTES, encoded_len, text_len};
 use super::{Cost, accounts, messages, pubsub, rooms};
+use crate::jobs::Request;
 use crate::{
-    Command, Proposal, State, audit, communication_rules, federation, private, properties,
+    Command, Proposal, State, atomic, audit, communication_rules, federation, private, properties,
     sessions, vcards,
 };
 
@@ -14,7 +17,12 @@ impl Cost {
     /// Estimates what `proposal` costs if it is applied to `state`.
     pub fn of(proposal: &Proposal, state: &State) -> Self {
         let size = encoded_len(proposal);
-        Self::entry(size) + amplification(proposal, size, state)
+        Self::entry(size) + amplification(&proposal.command, size, &proposal.domain, state)
+    }
+
+    /// Estimates what one command adds to the cost of an atomic change.
+    pub fn of_part(request: &Request, domain: &Domain, state: &State) -> Self {
+        Self::entry(encoded_len(request)) + part(request, domain, state)
     }
 
     /// Replicating and decoding this many bytes, and storing them once.
@@ -31,13 +39,26 @@ impl Cost {
     }
 }
 
+/// Checking a command of an atomic change, and writing its audit entry and its feed entry, in microseconds.
+const PER_PART: usize = 100;
+
+fn part(request: &Request, domain: &Domain, state: &State) -> Cost {
+    let size = encoded_len(request);
+    Cost::work(PER_PART)
+        + Cost::stored(ENVELOPE_BYTES)
+        + amplification(&request.command, size, domain, state)
+}
+
 /// What a command costs beyond its own `size`.
-fn amplification(proposal: &Proposal, size: usize, state: &State) -> Cost {
-    match &proposal.command {
-        Command::Users(command) => accounts::users(command, size, &proposal.domain, state),
+fn amplification(command: &Command, size: usize, domain: &Domain, state: &State) -> Cost {
+    match command {
+        Command::Atomic(atomic::Command::Apply(change)) => {
+            change.requests.iter().map(|request| part(request, domain, state)).sum()
+        }
+        Command::Users(command) => accounts::users(command, size, domain, state),
         Command::Groups(command) => accounts::groups(command, size, state),
         Command::Rosters(command) => accounts::rosters(command, size, state),
-        Command::Blocks(command) => accounts::blocks(command, &proposal.domain, state),
+        Command::Blocks(command) => accounts::blocks(command, domain, state),
         Command::Undeletions(command) => accounts::undeletion(command, size, state),
         Command::Rooms(command) => rooms::cost(command, size, state),
         Command::Messages(command) => messages::cost(command, size, state),
@@ -60,6 +81,9 @@ fn amplification(proposal: &Proposal, size: usize, state: &State) -> Cost {
             properties::Command::Seed(new) | properties::Command::Delete { refill: new, .. },
         ) => Cost::work(5 * new.len()),
         Command::Properties(properties::Command::Edit(edits)) => Cost::work(5 * edits.len()),
+        Command::Properties(properties::Command::Patch(values)) => Cost::work(5 * values.len()),
+        Command::CommunicationRules(communication_rules::Command::Patch(edits)) => Cost::work(5 * edits.len()),
+        Command::SharedBookmarks(crate::shared_bookmarks::Command::Patch(_)) => Cost::bulk(size),
         Command::CommunicationRules(
             communication_rules::Command::AddPresumed((_, users))
             | communication_rules::Command::RemovePresumed((_, users)),

@@ -1,7 +1,8 @@
 //! Which commands a cluster with full disks refuses.
 
 use crate::{
-    Command, files, groups, messages, private, properties, pubsub, rooms, rosters, users, vcards,
+    Command, atomic, files, groups, messages, private, properties, pubsub, rooms, rosters, users,
+    vcards,
 };
 
 /// A property of up to this many bytes can always be set, because settings are how an operator frees space.
@@ -15,6 +16,13 @@ const ACCOUNT_BYTES: usize = 4096;
 /// because a batch can no longer be returned to its senders.
 pub fn adds_data(command: &Command) -> bool {
     match command {
+        Command::Atomic(atomic::Command::Apply(change)) => change
+            .requests
+            .iter()
+            .any(|request| adds_data(&request.command)),
+        Command::Groups(groups::Command::Patch(patch)) => {
+            patch.members.iter().any(|(_, role)| role.is_some())
+        }
         Command::Properties(
             properties::Command::Set { value, .. } | properties::Command::Update { value, .. },
         ) => value.len() > SETTING_BYTES,

@@ -14,7 +14,7 @@ use crate::affiliations::{Affiliate, Affiliation};
 use crate::pubsub::Host;
 use crate::rooms::{
     Address, Change, Command, Definition, Grant, MAX_AFFILIATION_NOTICES, ModerationAction,
-    PRESENCE_MAX, Role, Room, Settings, UserOrGroup,
+    PRESENCE_MAX, Patch, Role, Room, Settings, UserOrGroup,
 };
 
 /// Granting or revoking one affiliation, in microseconds.
@@ -38,6 +38,10 @@ pub(super) fn cost(command: &Command, size: usize, state: &State) -> Cost {
             let password = password.as_ref().map(|one| one.expose());
             target.destroy(optional_len(reason.as_deref()) + optional_len(password))
         }),
+        Command::Patch(patch) => {
+            let entries = Cost::work(PER_AFFILIATION * patch.affiliations.len());
+            entries + with(&patch.address, &|target| target.patch(patch))
+        }
         Command::Grant(grant) => with(&grant.address, &|target| target.grant(grant)),
         Command::Invite {
             address,
@@ -188,6 +192,28 @@ impl<'s> Target<'s> {
             + invited
                 .map(|name| invitations(name, bytes, self.state))
                 .sum()
+    }
+
+    fn patch(&self, patch: &Patch) -> Cost {
+        let settings = patch.settings.applied_to(&self.room.settings);
+        let bytes = invitation_len(self.address, &settings, None);
+        let new = patch
+            .affiliations
+            .iter()
+            .filter(|(affiliate, new)| self.room.affiliations.of(affiliate) != *new);
+
+        let invited = new
+            .clone()
+            .filter(|_| patch.invite)
+            .map(|(affiliate, _)| match affiliate {
+                Affiliate::User(jid) => UserOrGroup::Jid(jid.clone().into()),
+                Affiliate::Group(name) => UserOrGroup::Group(name.clone()),
+            });
+        let invitations: Cost = invited
+            .map(|name| invitations(&name, bytes, self.state))
+            .sum();
+
+        self.configure(&settings) + self.announce_affiliations(new.count(), 0) + invitations
     }
 
     fn invite(&self, names: &[UserOrGroup], reason: Option<&str>) -> Cost {

@@ -54,7 +54,14 @@ pub fn command() -> BoxedStrategy<Command> {
             ..Changes::default()
         })
     });
+    let changes = changes.boxed();
+    let edit = prop_oneof![
+        3 => (rule(), index()).prop_map(Edit::Add),
+        1 => (1..5_u64, changes.clone()).prop_map(Edit::Update),
+        1 => (1..5_u64).prop_map(Edit::Delete),
+    ];
     prop_oneof![
+        1 => vec(edit, 0..3).prop_map(Command::Patch),
         3 => (rule(), index()).prop_map(Command::Add),
         1 => (1..9_u64, changes).prop_map(Command::Update),
         1 => (1..9_u64).prop_map(Command::Delete),

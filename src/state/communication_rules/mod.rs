@@ -93,6 +93,17 @@ pub enum Command {
     /// A directory sync has stored whether these users are members.
     #[serde(serialize_with = "Since::<5>::variant")]
     RemovePresumed((PresumedGroup, Vec<BareJid>)),
+    /// Makes several edits in their order, or none.
+    #[serde(serialize_with = "Since::<7>::variant")]
+    Patch(Vec<Edit>),
+}
+
+/// One step of a [`Command::Patch`]. The values are those of the command with the same name.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Edit {
+    Add((Arc<Rule>, Option<usize>)),
+    Update((u64, Box<Changes>)),
+    Delete(u64),
 }
 
 impl Command {
@@ -106,6 +117,17 @@ impl Command {
                 .take(MAX_RULES)
                 .flat_map(|rule| rule.parties())
                 .collect(),
+            Self::Patch(edits) => edits.iter().flat_map(Edit::parties).collect(),
+        }
+    }
+}
+
+impl Edit {
+    fn parties(&self) -> Vec<&Party> {
+        match self {
+            Self::Add((rule, _)) => rule.parties().into(),
+            Self::Update((_, changes)) => changes.from.iter().chain(&changes.to).collect(),
+            Self::Delete(_) => Vec::new(),
         }
     }
 }
@@ -169,6 +191,30 @@ impl CommunicationRules {
         };
         self.insert(id, Arc::new(rule), changes.index.or(Some(index)));
         Ok(())
+    }
+
+    fn patch(&mut self, cx: &Context, edits: Vec<Edit>) -> Result<Output, Refusal> {
+        let mut output = Output::default();
+        let mut rules = self.clone();
+
+        for edit in edits {
+            match edit {
+                Edit::Add((rule, index)) => rules.add(rule, index),
+                Edit::Update((id, changes)) => {
+                    rules.update(id, *changes)?;
+                    output
+                        .effects
+                        .extend(undeletions::Change::RuleEdited(id).into_effect(cx));
+                }
+                Edit::Delete(id) => drop(rules.remove(id)?),
+            }
+            if rules.list.len() > MAX_RULES {
+                return Err(Refusal::TooMany(Exceeded::CommunicationRules));
+            }
+        }
+
+        *self = rules;
+        Ok(output)
     }
 
     /// The ids of the rules that name this party.
@@ -287,6 +333,7 @@ impl Collection for CommunicationRules {
                 self.list = Arc::default();
                 rules.into_iter().for_each(|rule| self.add(rule, None));
             }
+            Command::Patch(edits) => output = self.patch(cx, edits)?,
             Command::AddPresumed((group, users)) => output
                 .effects
                 .push(Effect::MembershipsUnknown(group, users)),

@@ -5,7 +5,7 @@ use proptest::collection::{btree_set, vec};
 use proptest::option;
 use proptest::prelude::*;
 
-use super::{Command, Definition, GroupRename, Sharing, SyncedGroup};
+use super::{Command, Definition, GroupRename, Patch, Role, Sharing, SyncedGroup};
 
 #[inline]
 pub(crate) fn name() -> impl Strategy<Value = String> {
@@ -69,11 +69,39 @@ fn synced_group() -> impl Strategy<Value = SyncedGroup> {
 }
 
 #[inline]
+fn patch() -> impl Strategy<Value = Patch> {
+    let description = option::of(option::of("[a-z]{0,3}".prop_map(Box::from)));
+    let with_groups = vec((name().prop_map(Into::into), any::<bool>()), 0..2);
+    let role = option::of(prop_oneof![Just(Role::Member), Just(Role::Admin)]);
+    let switches = any::<[Option<bool>; 2]>();
+
+    (
+        name(),
+        description,
+        switches,
+        with_groups,
+        vec((jid(), role), 0..3),
+    )
+        .prop_map(
+            |(name, description, [shared, with_everybody], with_groups, members)| Patch {
+                display_name: description.clone().map(|text| text.map(Into::into)),
+                name,
+                description,
+                shared,
+                with_everybody,
+                with_groups,
+                members,
+            },
+        )
+}
+
+#[inline]
 pub fn command() -> BoxedStrategy<Command> {
     let groups = || vec(name(), 0..3);
     prop_oneof![
         (name(), definition()).prop_map(|(name, definition)| Command::Create { name, definition }),
         (name(), definition()).prop_map(|(name, definition)| Command::Update { name, definition }),
+        patch().prop_map(|patch| Command::Patch(Box::new(patch))),
         name().prop_map(Command::Delete),
         (jid(), groups()).prop_map(|(jid, groups)| Command::Join { jid, groups }),
         (jid(), groups()).prop_map(|(jid, groups)| Command::Leave { jid, groups }),

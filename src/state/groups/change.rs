@@ -158,7 +158,7 @@ impl Groups {
         })
     }
 
-    fn require(&self, name: &str) -> Result<(Arc<str>, Arc<Group>), Refusal> {
+    pub(super) fn require(&self, name: &str) -> Result<(Arc<str>, Arc<Group>), Refusal> {
         let require = self
             .by_name
             .get_key_value(name)

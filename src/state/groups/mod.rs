@@ -11,6 +11,7 @@ mod directory;
 mod feed;
 mod index;
 mod member_union;
+mod patch;
 mod presumed;
 mod regrouping;
 mod sharing;
@@ -28,6 +29,7 @@ use hearth_base::jid::BareJid;
 use imbl::OrdMap;
 use index::Index;
 pub use member_union::MergedJids;
+pub use patch::{MAX_SHARED_WITH, Patch};
 pub(crate) use presumed::memberships_unknown;
 pub use presumed::{PresumedGroup, PresumedMembers};
 pub use regrouping::{AffectedContacts, SharedGroupChange};
@@ -72,11 +74,15 @@ pub struct Group {
 impl Group {
     /// For the audit log.
     fn audit_values(&self) -> Values {
+        self.audit_values_of(self.roles())
+    }
+
+    /// Like [`Self::audit_values`], with these users in place of all.
+    fn audit_values_of<'u>(&self, users: impl Iterator<Item = (&'u BareJid, Role)>) -> Values {
+        let users = Vec::from_iter(users);
         let members = |role| {
-            let members = self
-                .with_role(role)
-                .take(MAX_AUDITED_NAMES)
-                .map(BareJid::as_str);
+            let members = users.iter().filter(|(_, own)| *own == role);
+            let members = members.take(MAX_AUDITED_NAMES).map(|(jid, _)| jid.as_str());
             members.collect::<Vec<_>>().join(", ")
         };
         let mut audit_values = vec![
@@ -170,6 +176,8 @@ pub enum Command {
     /// Renames the group that is bound to a directory entry, with everything that refers to it.
     #[serde(serialize_with = "Since::<3>::variant")]
     RenameEntry(GroupRename),
+    #[serde(serialize_with = "Since::<7>::variant")]
+    Patch(Box<Patch>),
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -304,6 +312,7 @@ impl Collection for Groups {
             Command::SyncFromDirectory(renewed) => Ok(self.sync(renewed)),
             Command::MarkMissing(names) => Ok(self.mark_missing(cx, &names)),
             Command::RenameEntry(rename) => self.rename_entry(rename),
+            Command::Patch(patch) => self.patch(cx.rules(), &patch),
         }
     }
 

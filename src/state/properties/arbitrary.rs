@@ -44,6 +44,7 @@ pub fn command() -> BoxedStrategy<Command> {
         }),
         proptest::collection::vec((key(), "[xyz]{0,3}"), 0..3).prop_map(Command::Seed),
         proptest::collection::vec(edit, 0..3).prop_map(Command::Edit),
+        proptest::collection::vec((key(), value()), 0..3).prop_map(Command::Patch),
         (crate::sessions::arbitrary::jid(), any::<bool>()).prop_map(|(jid, is_admin)| {
             let jid = jid.bare;
             Command::SetAdminRole(AdminRoleChange { jid, is_admin })

@@ -38,6 +38,16 @@ impl Properties {
         copy
     }
 
+    /// The edits that give the properties these values.
+    pub fn edits_for(&self, values: Vec<(String, Option<String>)>) -> Vec<Edit> {
+        let edit = |(key, new): (String, _)| Edit {
+            old: self.value(&key).map(str::to_owned),
+            key,
+            new,
+        };
+        values.into_iter().map(edit).collect()
+    }
+
     fn replace(&mut self, key: &str, value: Option<String>) -> Event {
         match value {
             Some(value) => self.set(key.to_owned(), value),

@@ -153,6 +153,9 @@ pub enum Command {
     /// Changes several properties at once, if all of them have the expected values.
     #[serde(serialize_with = "Since::<3>::variant")]
     Edit(Vec<Edit>),
+    /// Sets or deletes several properties at once, by their canonical keys. Those below a deleted one stay.
+    #[serde(serialize_with = "Since::<7>::variant")]
+    Patch(Vec<(String, Option<String>)>),
 }
 
 impl Command {
@@ -356,6 +359,7 @@ impl Properties {
             Command::Delete { key, refill, .. } => Ok(self.delete(&key, refill)),
             Command::SetAdminRole(role_change) => self.set_admin_role(cx, &role_change),
             Command::Edit(edits) => self.edit(edits),
+            Command::Patch(values) => self.edit(self.edits_for(values)),
             Command::Seed(mut defaults) => {
                 if cx.rules().hides_cluster_key() {
                     defaults.retain(|(key, value)| !self.adopt_cluster_key(key, value));
@@ -389,6 +393,11 @@ impl Collection for Properties {
             Command::Edit(edits) => {
                 let edits = edits.iter().filter(|edit| edit.key == ADMIN_GROUP);
                 let groups = edits.filter_map(|edit| edit.new.clone());
+                groups.map(Lookup::Group).collect()
+            }
+            Command::Patch(values) => {
+                let values = values.iter().filter(|(key, _)| key == ADMIN_GROUP);
+                let groups = values.filter_map(|(_, value)| value.clone());
                 groups.map(Lookup::Group).collect()
             }
             _ => Vec::new(),

@@ -108,6 +108,31 @@ fn definition() -> impl Strategy<Value = Definition> {
 }
 
 #[inline]
+fn patch() -> impl Strategy<Value = Patch> {
+    let affiliate = prop_oneof![
+        3 => user().prop_map(Affiliate::User),
+        1 => crate::groups::arbitrary::name().prop_map(Affiliate::Group),
+    ];
+    let affiliations = prop::collection::vec((affiliate, option::of(affiliation())), 0..3);
+    let subject = option::of(option::of("[a-z]{1,3}".prop_map(Box::from)));
+
+    (
+        address(),
+        option::of(settings()),
+        subject,
+        affiliations,
+        any::<bool>(),
+    )
+        .prop_map(|(address, settings, subject, affiliations, invite)| Patch {
+            address,
+            settings: settings.map(Into::into).unwrap_or_default(),
+            subject,
+            affiliations,
+            invite,
+        })
+}
+
+#[inline]
 fn change() -> impl Strategy<Value = Change> {
     let role = option::of(prop::sample::select(Role::ALL.to_vec()));
     let what = prop_oneof![
@@ -127,6 +152,7 @@ fn change() -> impl Strategy<Value = Change> {
 pub fn command() -> BoxedStrategy<Command> {
     prop_oneof![
         3 => definition().prop_map(|definition| Command::Define(Box::new(definition))),
+        2 => patch().prop_map(|patch| Command::Patch(Box::new(patch))),
         1 => prop::collection::vec(definition(), 0..3).prop_map(Command::DefineEach),
         1 => (address(), prop::bool::weighted(0.1)).prop_map(|(address, retire)| Command::Destroy { address, retire, by: None, reason: None, alternative: None, password: None }),
         3 => (address(), affiliation(), prop::collection::vec(user_or_group(), 0..3), any::<[bool; 2]>()).prop_map(

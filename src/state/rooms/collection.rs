@@ -109,6 +109,7 @@ impl Rooms {
             Command::ExpireLostOccupants(before) => Ok(self.expire_lost(before)),
             Command::SetVcard(new) => self.set_vcard(reads, new),
             Command::Decline(decline) => self.decline(cx, reads, &decline),
+            Command::Patch(patch) => self.patch(cx, reads, *patch),
         }
     }
 
@@ -232,6 +233,7 @@ impl Collection for Rooms {
             Command::DefineEach(definitions) => {
                 definitions.iter().flat_map(Definition::lookups).collect()
             }
+            Command::Patch(patch) => patch.lookups(),
             Command::Grant(grant) => about(&grant.address, &grant.names),
             Command::Revoke { address, name, .. } => about(address, std::slice::from_ref(name)),
             Command::Invite {

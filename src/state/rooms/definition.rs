@@ -193,7 +193,7 @@ impl Rooms {
     }
 }
 
-fn set_subject(
+pub(super) fn set_subject(
     cx: &Context,
     room: &mut Room,
     new: Option<Box<str>>,

@@ -22,6 +22,8 @@ mod lost_groups;
 mod metering;
 mod moderation;
 pub(crate) mod occupants;
+mod patch;
+mod reconcile;
 pub(crate) mod registration;
 pub(crate) mod remote;
 mod retraction;
@@ -51,6 +53,7 @@ pub use lost_groups::{banned_as, deleted_group_name};
 pub use moderation::{Change, ModerationAction};
 pub use occupants::{BODY_MAX, JoinRequest};
 pub(crate) use occupants::{PRESENCE_MAX, affiliation_of};
+pub use patch::{Patch, SettingsPatch};
 pub use registration::Registration;
 pub(crate) use remote::is_remote_sender;
 pub use remote::{RemoteOccupants, remote_serial};
@@ -165,6 +168,8 @@ pub enum Command {
     /// Uses up an invitation.
     #[serde(serialize_with = "Since::<4>::variant")]
     Decline(Box<Decline>),
+    #[serde(serialize_with = "Since::<7>::variant")]
+    Patch(Box<Patch>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -193,6 +198,7 @@ pub struct Rooms {
     /// Rooms that are waiting for lost occupants, oldest first.
     abandoned: OrdSet<(Timestamp, Address)>,
     meter: metering::Meter,
+    deferred: reconcile::Deferred,
 }
 
 impl Rooms {
@@ -417,17 +423,10 @@ impl Rooms {
         }
         let had_presumed = !room.affiliations.presumed_outcasts.is_empty();
         self.attach_presumed(&mut room);
-        events.extend(occupants::refresh_occupants(&mut room));
-        for event in &events {
-            if let RoomEvent::Left(occupant, _) = event {
-                self.by_session.remove(&occupant.serial, address);
-            }
-        }
-        self.insert(address, room);
+        self.insert_reconciled(address, room, events, cause, output);
         if had_presumed {
             self.prune_presumed();
         }
-        self.push_events(address, events, cause, output);
     }
 
     fn define_each(

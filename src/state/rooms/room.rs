@@ -169,7 +169,7 @@ impl Room {
         self.occupants.get(&serial)
     }
 
-    pub(crate) fn occupant_count(&self) -> usize {
+    pub fn occupant_count(&self) -> usize {
         self.occupants.len()
     }
 

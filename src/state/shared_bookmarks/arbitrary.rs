@@ -1,6 +1,6 @@
 //! Random commands.
 
-use proptest::collection::btree_set;
+use proptest::collection::{btree_set, vec};
 use proptest::prelude::*;
 use proptest::{option, sample};
 
@@ -28,7 +28,34 @@ pub fn command() -> BoxedStrategy<Command> {
             })
         },
     );
+    let groups = vec(
+        (groups::arbitrary::name().prop_map(Arc::from), any::<bool>()),
+        0..2,
+    );
+    let users = vec(
+        (
+            sample::select(vec!["ann", "bob"]).prop_map(name),
+            any::<bool>(),
+        ),
+        0..2,
+    );
+    let patch = (
+        option::of(option::of("[xy]")),
+        any::<[Option<bool>; 2]>(),
+        groups,
+        users,
+    )
+        .prop_map(|(name, [autojoin, is_for_everyone], groups, users)| {
+            Box::new(Patch {
+                name,
+                autojoin,
+                is_for_everyone,
+                groups,
+                users,
+            })
+        });
     prop_oneof![
+        2 => (room(), patch).prop_map(Command::Patch),
         3 => (room(), bookmark).prop_map(Command::Set),
         1 => room().prop_map(|room| Command::Delete(room.jid())),
     ]

@@ -4,6 +4,7 @@
 
 #[cfg(any(test, feature = "testing"))]
 pub mod arbitrary;
+mod patch;
 #[cfg(test)]
 mod tests;
 mod undeletion;
@@ -15,6 +16,7 @@ use hearth_base::formats::Since;
 use hearth_base::jid::{BareJid, Domain, Localpart};
 use serde::{Deserialize, Serialize};
 
+pub use self::patch::Patch;
 use crate::encoding::{self, DecodeError};
 use crate::groups::Groups;
 use crate::rooms::Address;
@@ -38,6 +40,10 @@ pub struct Bookmark {
 }
 
 impl Bookmark {
+    pub fn is_for_nobody(&self) -> bool {
+        !self.is_for_everyone && self.groups.is_empty() && self.users.is_empty()
+    }
+
     pub fn is_for(&self, user: &BareJid, domain: &Domain, groups: &Groups) -> bool {
         let is_member = |name: &Arc<str>| {
             groups
@@ -61,6 +67,8 @@ pub enum Command {
     Set((Address, Arc<Bookmark>)),
     #[serde(serialize_with = "Since::<4>::variant")]
     Delete(BareJid),
+    #[serde(serialize_with = "Since::<7>::variant")]
+    Patch((Address, Box<Patch>)),
 }
 
 /// Whose bookmarks have changed.
@@ -162,19 +170,24 @@ impl Collection for SharedBookmarks {
     type Command = Command;
 
     fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
-        let Command::Set((room, bookmark)) = command else {
-            return Vec::new();
+        let (room, audience): (_, Vec<Lookup>) = match command {
+            Command::Set((room, bookmark)) => {
+                let groups = bookmark
+                    .groups
+                    .iter()
+                    .map(|name| Lookup::Group(name.to_string()));
+                let users = bookmark.users.iter().cloned().map(Lookup::User);
+                (room, groups.chain(users).take(MAX_AUDIENCE).collect())
+            }
+            Command::Patch((room, patch)) => (room, patch.lookups()),
+            Command::Delete(_) => return Vec::new(),
         };
-        let groups = bookmark
-            .groups
-            .iter()
-            .map(|name| Lookup::Group(name.to_string()));
-        let audience = groups.chain(bookmark.users.iter().cloned().map(Lookup::User));
+
         let room = [
             Lookup::HasService(room.service.clone()),
             Lookup::Room(room.clone()),
         ];
-        audience.take(MAX_AUDIENCE).chain(room).collect()
+        audience.into_iter().chain(room).collect()
     }
 
     fn content(&self, item: &Item) -> Option<Vec<u8>> {
@@ -190,12 +203,18 @@ impl Collection for SharedBookmarks {
         command: Command,
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
-        reads.require_existing(Self::lookups(cx, &command))?;
+        let lookups = Self::lookups(cx, &command);
         let (address, bookmark) = match command {
             Command::Set(new) => new,
+            Command::Patch((address, patch)) => {
+                let bookmark = self.patched(&address.jid(), &patch)?;
+                (address, Arc::new(bookmark))
+            }
             Command::Delete(room) if self.get(&room).is_some() => return Ok(self.put(room, None)),
             Command::Delete(room) => return Err(Refusal::SharedBookmarkNotFound(room.to_string())),
         };
+        reads.require_existing(lookups)?;
+
         let jid = address.jid();
         // Otherwise the first client to join would create the room, and own it.
         match reads.room(&address) {

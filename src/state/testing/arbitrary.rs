@@ -39,15 +39,19 @@ pub(crate) fn audited(command: Command, id: u128) -> Proposal {
     with_id(command, id, true)
 }
 
-fn with_id(command: Command, id: u128, audited: bool) -> Proposal {
-    let entry = NewEntry {
+pub(crate) fn audit_entry(summary: String) -> NewEntry {
+    NewEntry {
         username: "root".into(),
         node: "n1".into(),
-        summary: format!("change {id}"),
+        summary,
         details: None,
         changes: None,
         personal: None,
-    };
+    }
+}
+
+fn with_id(command: Command, id: u128, audited: bool) -> Proposal {
+    let entry = audit_entry(format!("change {id}"));
     Proposal {
         id: Some(RequestId(Uuid::from_u128(id))),
         fingerprint: None,
@@ -90,6 +94,7 @@ pub(crate) fn any_command() -> BoxedStrategy<Command> {
         1 => devices::arbitrary::command().prop_map(Command::Devices),
         1 => crate::login_tokens::arbitrary::command().prop_map(Command::LoginTokens),
         1 => crate::known_networks::arbitrary::command().prop_map(Command::KnownNetworks),
+        2 => crate::atomic::arbitrary::command(),
         1 => crate::components::arbitrary::command(),
         1 => crate::federation::arbitrary::command(),
         2 => job().prop_map(Command::Jobs),
@@ -584,7 +589,7 @@ fn lockout() -> impl Strategy<Value = lockouts::Command> {
 
 /// The list of administrators changes when an account is deleted or renamed.
 #[inline]
-fn admins() -> impl Strategy<Value = properties::Command> {
+pub(crate) fn admins() -> impl Strategy<Value = properties::Command> {
     let value = prop::sample::select(vec![
         "",
         "ann@example.org",

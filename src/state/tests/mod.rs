@@ -104,9 +104,13 @@ proptest! {
             } else if proposal.audit.is_some() {
                 // After a rewind, the ids continue from a higher number.
                 let is_rewind = matches!(proposal.command, crate::Command::Nodes(crate::nodes::Command::RecordRewind(_)));
+                let parts = match &proposal.command {
+                    crate::Command::Atomic(crate::atomic::Command::Apply(change)) => change.requests.iter().flat_map(|one| &one.audit).count(),
+                    _ => 0,
+                };
                 match is_rewind {
                     true => prop_assert_eq!(state.audit.count(), before.audit.count() + 1),
-                    false => prop_assert_eq!(state.audit.last(), before.audit.last() + 1),
+                    false => prop_assert_eq!(state.audit.last(), before.audit.last() + 1 + parts as u64),
                 }
             }
         }

@@ -41,7 +41,7 @@ enum Retention {
 fn retention(collection: CollectionId) -> Retention {
     use CollectionId::*;
     match collection {
-        Services | Undeletions | Nodes | Certificates | Changes => Retention::Never,
+        Services | Undeletions | Nodes | Certificates | Changes | Atomic => Retention::Never,
         Cleanups => Retention::DuringCleanup,
         Users | Lockouts | Groups | Rosters | Vcards | Sessions | Messages | Properties
         | Private | Blocks | Logins | PubSub | Devices | Files | Identities | Components

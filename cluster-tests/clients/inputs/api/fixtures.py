@@ -39,6 +39,21 @@ RULE = {"from": ["user:dan", "user:cid"], "to": ["user:sam", "user:bob"]}
 ARCHIVE = Fixture(samples={"?text": ["served", "morning"]})
 SEARCH = Fixture(states.search_cursor, forms=beside("criteria.participants", "criteria.rooms"), samples={"limit": [1], "after": ["$cursor"]})
 GROUP = Fixture(states.group, forms=({"shared": True}, {"shared": True, "sharedWithEverybody": True}))
+MANIFEST = Fixture(
+    states.manifest_items,
+    "/manifest/federation",
+    base={"federation": {"scratch.example": {"policy": "deny"}}},
+    samples={
+        "domain": ["scratch.example"],
+        "groups": [{"sample": {}}],
+        "services": [{"conference": {"hidden": True}}, {"sample": {}}],
+        "rooms": [{"sample": {}}],
+        "bookmarks": [{"lobby@rooms.partner.example": {"everyone": True}}],
+        "federation": [{"sample.example": {"policy": "deny"}}],
+        "rules": [[{"action": "deny", "from": "guests", "to": "user:sam"}]],
+        "properties": [{"lamp.color": "green"}],
+    },
+)
 KEY_FORMS = ({"account": SAMPLE, "scopes": ["chat:write"]},)
 RATE_FORM = {"scopes": ["users:read"], "rate": {}, "rate.requests": SAMPLE}
 WEBHOOK = Fixture(states.webhook, states.new_webhooks, forms=beside("types"), samples={"after": ["$changes", "$messages"]}, volatile=DELIVERY)
@@ -105,6 +120,8 @@ FIXTURES: dict[str, Fixture] = {
     "/keys/{name}/rotate": Fixture(states.key),
     "/keys/{name}/takeover": Fixture(lambda world: states.key(world) | {"name": "issued"}),
     "GET /keys/self": Fixture(base={"Authorization": "Bearer $key"}),
+    "POST /manifest": MANIFEST,
+    "POST /manifest/diff": MANIFEST,
     "GET /messages": Fixture(
         base={"?after": "$messages"}, forms=(STREAM, *beside("?to")), samples={"?after": ["$later_messages"], "?to": ["bob", "ann"]}
     ),
@@ -118,6 +135,7 @@ FIXTURES: dict[str, Fixture] = {
     "PATCH /properties": Fixture(
         states.no_new_properties, "/plugins/restapi/v1/system/properties/lamp.color", base={"BODY": b'{"lamp.color": "amber"}'}
     ),
+    "/properties/{propertyKey}": Fixture(states.lamp),
     "/pubsub/{owner}/{node}": Fixture(states.pubsub_item),
     "/pubsub/{owner}/{node}/{item}": Fixture(states.pubsub_item),
     "GET /quotas/{quota}": Fixture(samples={"?top": [1]}),

@@ -316,3 +316,14 @@ def users_after_jobs(world: World) -> object:
 
 def imported_user(world: World) -> None:
     world.api(f"POST /import?id={'ab' * 32}&replace=true", seed.imported("ivy"), LINES)
+
+
+def lamp(world: World) -> dict:
+    world.api("PATCH /properties", {"lamp.color": "amber"})
+    return {"propertyKey": "lamp.color"}
+
+
+def manifest_items(world: World) -> None:
+    federation = dict.fromkeys(["scratch.example", "sample.example", DOMAIN]) | {"portal.example": {"policy": "allow"}}
+    absent = {"groups": {"sample": None}, "rooms": {"sample": None}, "bookmarks": {"lobby@rooms.partner.example": None}, "properties": {"lamp.color": None}}
+    world.api("POST /manifest", absent | {"federation": federation, "rules": [{"action": None, "from": "guests", "to": "user:sam"}]})

@@ -17,6 +17,7 @@ const NOT_DRAWN: [(&str, &[&str]); 9] = [
             "POST /hearth/v1/archive/search",
             "POST /hearth/v1/directory/check",
             "POST /hearth/v1/federation/checks",
+            "POST /hearth/v1/manifest/diff",
             "POST /hearth/v1/oidc/check",
         ],
     ),
@@ -96,6 +97,9 @@ const NOT_DRAWN: [(&str, &[&str]); 9] = [
         &[
             "PUT /hearth/v1/communication-rules",
             "POST /hearth/v1/groups",
+            "DELETE /hearth/v1/groups/{groupName}",
+            "DELETE /hearth/v1/properties/{propertyKey}",
+            "DELETE /hearth/v1/rooms/{roomName}",
             "POST /hearth/v1/jobs",
             "DELETE /hearth/v1/jobs/{job}",
             "POST /hearth/v1/users",

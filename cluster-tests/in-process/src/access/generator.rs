@@ -103,12 +103,13 @@ impl Generator {
         }
 
         let operation = self.queued.pop()?;
-        Some(
-            match operation.patch_endpoint().is_some() && self.chance(2) {
-                true => Operation::Patch(Box::new(operation)),
-                false => operation,
-            },
-        )
+        Some(if operation.manifest_kind().is_some() && self.chance(3) {
+            Operation::Manifest(Box::new(operation))
+        } else if operation.patch_endpoint().is_some() && self.chance(2) {
+            Operation::Patch(Box::new(operation))
+        } else {
+            operation
+        })
     }
 
     fn draw(&mut self, usual: Phase, model: &Model) -> Vec<Operation> {

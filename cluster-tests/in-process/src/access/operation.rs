@@ -156,6 +156,8 @@ pub(super) enum Operation {
 
     /// The same change as a merge patch.
     Patch(Box<Operation>),
+    /// The same change as an item of a manifest.
+    Manifest(Box<Operation>),
 }
 
 impl Operation {
@@ -170,6 +172,18 @@ impl Operation {
             EditKey(..) => "PATCH /hearth/v1/keys/{name}",
             EditWebhook(_) => "PATCH /hearth/v1/webhooks/{webhook}",
             Record(_) | SetRetention(_) | DeleteRetention => "PATCH /hearth/v1/properties",
+            _ => return None,
+        })
+    }
+
+    /// The kind of item with which a manifest can make its change.
+    pub(super) fn manifest_kind(&self) -> Option<&'static str> {
+        use Operation::*;
+
+        Some(match self {
+            Share(..) | Join(..) | Leave(..) | DeleteGroup(_) => "groups",
+            SetMembersOnly(..) | Affiliate(..) | DeleteRoom(_) => "rooms",
+            Record(_) | SetRetention(_) | DeleteRetention => "properties",
             _ => return None,
         })
     }
@@ -242,6 +256,7 @@ impl Operation {
             Import => "POST /hearth/v1/import",
             Undelete(_) => "POST /hearth/v1/undelete",
             Patch(change) => return change.patch_endpoint(),
+            Manifest(_) => "POST /hearth/v1/manifest",
             Block(..) | AffiliateWithNode(..) | Backup | WaitDays(_) => return None,
         })
     }

@@ -113,7 +113,9 @@ impl Site {
             Operation::Import => drop(company::import(&self.node, &dump(), Default::default())),
             Operation::Backup => self.backup = Some(Backup::of(&self.node)),
             Operation::WaitDays(days) => self.clock.advance(DAY * *days),
-            Operation::Patch(change) => self.patch(operation, change, model)?,
+            Operation::Patch(change) | Operation::Manifest(change) => {
+                self.patch(operation, change, model)?
+            }
             _ => self.change_accounts(operation, model)?,
         }
         Some(Outcome::Done)
@@ -148,9 +150,20 @@ impl Site {
             Record(is_on) => ("", json!({"conversation.recordAll": is_on.to_string()})),
             SetRetention(days) => ("", json!({MAX_AGE: days})),
             DeleteRetention => ("", json!({MAX_AGE: null})),
+            DeleteGroup(name) | DeleteRoom(name) => (name, Value::Null),
             _ => return None,
         };
-        self.send(operation, &[name], patch)?;
+        match (operation, change.manifest_kind()) {
+            (Manifest(_), Some(kind @ "properties")) => {
+                self.send(operation, &[], json!({kind: patch}))?
+            }
+            // A manifest would create a missing item, and has nothing to do if it deletes one.
+            (Manifest(_), Some(kind)) => {
+                accepted(&self.node.api().get(&format!("/{kind}/{name}")))?;
+                self.send(operation, &[], json!({kind: {name: patch}}))?
+            }
+            _ => self.send(operation, &[name], patch)?,
+        };
 
         if let SetPassword(user, secret) = *change {
             self.logins.insert((user, secret), password(secret));

@@ -83,7 +83,12 @@ fn status(state: &State) -> Markup {
 }
 
 pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
-    let (service, caller) = (call.service(), call.caller());
+    // A sync cannot stop halfway for a question, and holds back a large removal by itself.
+    let caller = hearth_service::Caller {
+        refuses_lockout: false,
+        ..call.caller()
+    };
+    let service = call.service();
     let outcome = match call.form.get("do") {
         "check" => {
             let login = directory_form::test_login(call);

@@ -15,6 +15,7 @@ use crate::context::errors::{PageError, Result};
 pub(super) fn dry_run(call: &Call) -> Caller {
     let caller = Caller {
         idempotency_key: None,
+        refuses_lockout: false,
         ..call.caller()
     };
     caller.into_dry_run(&call.state)

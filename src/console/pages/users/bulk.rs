@@ -95,7 +95,11 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     };
     let mut outcomes = Vec::with_capacity(users.len());
     for (n, name) in users.iter().enumerate() {
-        let outcome = apply(call, action, n, name, group).await;
+        let outcome = match apply(call, action, n, name, group).await {
+            Err(error) if error.lockout.is_some() => return Err(error),
+            outcome => outcome,
+        };
+
         // Each further user would wait for the same timeout.
         let is_outage = outcome
             .as_ref()

@@ -235,6 +235,8 @@ async fn read(call: &mut Call, request: &HttpRequest, payload: Payload) -> Resul
         .map_err(|error| PageError::invalid(error.to_string()))?;
     let caller = Caller {
         idempotency_key: None,
+        // It runs in the background, where nobody could answer.
+        refuses_lockout: false,
         ..call.caller()
     };
     let dry_run = caller.into_dry_run(&call.state);

@@ -17,6 +17,7 @@ pub(crate) use address::Address;
 use hearth_base::ids;
 use hearth_base::secrets::Secret;
 use hearth_rest::entities::format_of;
+use hearth_rest::error::ErrorKind;
 use node::Node;
 pub(crate) use response::ApiResponse;
 use rustix::io::Errno;
@@ -24,7 +25,8 @@ use ureq::http::{HeaderName, Method, Request, Response, header};
 use ureq::{Agent, AsSendBody};
 
 use super::Failure;
-use super::failure::{Status, refusal};
+use super::failure::{Status, is_error, refusal};
+use super::prompt::confirm_lockout;
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 /// The applied log index of a local read.
@@ -43,6 +45,8 @@ pub(crate) struct Client {
     authorization: Option<Secret>,
     /// Whether writes are sent as dry runs.
     dry_run: bool,
+    /// Whether the user is asked before a write that locks them or all administrators out.
+    asks_before_lockout: bool,
 }
 
 /// A request to the API.
@@ -149,6 +153,7 @@ impl Client {
             nodes: nodes.collect::<Result<_, Failure>>()?,
             authorization,
             dry_run: false,
+            asks_before_lockout: false,
         })
     }
 
@@ -156,6 +161,14 @@ impl Client {
     #[must_use]
     pub(crate) fn with_dry_run(self, dry_run: bool) -> Self {
         Self { dry_run, ..self }
+    }
+
+    #[must_use]
+    pub(crate) fn asking_before_lockout(self, asks_before_lockout: bool) -> Self {
+        Self {
+            asks_before_lockout,
+            ..self
+        }
     }
 
     /// Waits for a busy node instead of passing it over, for a request that acts on the node that gets it.
@@ -197,6 +210,20 @@ impl Client {
     /// # Errors
     /// No node can be reached, or the response is an error.
     pub(crate) fn execute(&self, api_request: &ApiRequest) -> Result<ApiResponse, Failure> {
+        match self.execute_unasked(api_request) {
+            Err(failure)
+                if self.asks_before_lockout && is_error(&failure, ErrorKind::AdminLockout) =>
+            {
+                confirm_lockout(&failure)?;
+                self.clone()
+                    .asking_before_lockout(false)
+                    .execute_unasked(api_request)
+            }
+            result => result,
+        }
+    }
+
+    fn execute_unasked(&self, api_request: &ApiRequest) -> Result<ApiResponse, Failure> {
         let response = self.send(api_request)?;
         let is_local = matches!(self.addresses().next(), Some(Address::Socket(_)));
         if response.status() != 503 || !is_local || !api_request.is_read() {
@@ -271,6 +298,9 @@ impl Client {
         }
         if let Some(key) = key {
             request = request.header(IDEMPOTENCY_KEY, key);
+        }
+        if self.asks_before_lockout && !api_request.is_read() {
+            request = request.header("prefer", "lockout=refuse");
         }
         if let Some((name, tag)) = &api_request.condition {
             request = request.header(name, tag);

@@ -50,7 +50,12 @@ impl ApiResponse {
             return Ok(self);
         }
 
-        let error = self.json::<ErrorEntity>().ok();
+        Err(Self::failure(status, &self.text().unwrap_or_default()))
+    }
+
+    /// The error for a response with this status and body.
+    pub(crate) fn failure(status: u16, body: &str) -> Failure {
+        let error = serde_json::from_str::<ErrorEntity>(body).ok();
         let exception = error.as_ref().and_then(|error| error.exception.clone());
         let error_detail = error.map(error_detail).unwrap_or_default();
         let hint = match status {
@@ -62,11 +67,11 @@ impl ApiResponse {
             503 if error_detail.is_empty() => LOAD_BALANCER_HINT,
             _ => "",
         };
-        Err(Box::new(Refusal {
+        Box::new(Refusal {
             status: Status::of_http(status),
             text: format!("the node returned {status}{error_detail}{hint}"),
             response: Some((status, exception.unwrap_or_default())),
-        }))
+        })
     }
 
     /// The entity tag, if the cluster supports `If-Match` for this object. It then has a version before a dot.

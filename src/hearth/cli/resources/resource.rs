@@ -2,7 +2,7 @@
 
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 
-use crate::cli::arguments::DRY_RUN;
+use crate::cli::arguments::{DRY_RUN, YES};
 use crate::cli::connect_options::ConnectOptions;
 use crate::cli::output::Output;
 use crate::cli::shell::CommandContext;
@@ -59,10 +59,14 @@ impl Resource {
             .find(|verb| verb.name == name.trim_start());
         let verb = verb.ok_or("there is no such command")?;
         let is_dry_run = matches!(sub_matches.try_get_one::<bool>(DRY_RUN), Ok(Some(true)));
+        let is_confirmed = matches!(sub_matches.try_get_one::<bool>(YES), Ok(Some(true)));
         let shell = CommandContext {
             client: ConnectOptions::from_arg_matches(sub_matches)?
                 .client()?
-                .with_dry_run(is_dry_run),
+                .with_dry_run(is_dry_run)
+                .asking_before_lockout(
+                    crate::cli::prompt::is_interactive() && !is_dry_run && !is_confirmed,
+                ),
             output: Output::from_arg_matches(sub_matches)?,
         };
         shell.output.check_fields(verb.columns)?;

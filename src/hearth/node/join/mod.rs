@@ -141,6 +141,7 @@ pub(crate) async fn open(
 
     let views = actors.views();
     let pinned_snapshots = actors.pinned_snapshots();
+    let transitions = actors.transitions();
     let weak_actors = Arc::downgrade(&actors);
 
     let node = open_or_repair(config, options, &actors, joined.as_ref(), &repair).await?;
@@ -180,6 +181,7 @@ pub(crate) async fn open(
         raft: node,
         cluster,
         actors: weak_actors,
+        transitions,
         views,
         rpc_server: Some(rpc_server.task),
     })

@@ -1,11 +1,45 @@
 //! Rooms in Hearth's own API, where affiliations are objects keyed by name: `/hearth/v1/rooms`.
 
 use hearth_service::patch::{Document, Patch, RoomDocument};
+use hearth_state::services::domain_of;
 
-use super::lookup::{Invite, RoomPath, item};
+use super::lookup::{Invite, RoomPath, ServiceName, item};
 use super::reads_passwords;
+use crate::bodies::rooms::{RoomSummaries, RoomSummary};
 use crate::handlers::patches::{suggest_name, warn_of_unknown_users};
 use crate::handlers::prelude::*;
+
+/// List the rooms of a chat service.
+///
+/// Includes the unlisted and the temporary rooms.
+///
+/// # Errors
+/// - `ServiceNotFound`
+#[endpoint(GET "/hearth/v1/rooms", ROOMS, key("name"), strict)]
+async fn list(
+    call: &Call,
+    Query(service): Query<ServiceName>,
+) -> Result<JsonListing<RoomSummaries>> {
+    let state = call.state().await?;
+    let domain = domain_of(service.as_str(), call.service.domain());
+    let domain = domain.filter(|domain| state.services.get(domain).is_some());
+    let domain = domain.ok_or_else(|| ServiceNotFound.about(service.as_str()))?;
+
+    let rooms = state
+        .rooms
+        .after(&domain, None)
+        .map(|(name, room)| RoomSummary {
+            name: name.to_string(),
+            natural_name: room.settings.natural_name.as_deref().map(str::to_owned),
+            persistent: room.settings.persistent,
+            public_room: room.settings.public,
+            members_only: room.settings.members_only,
+            occupants: room.occupant_count(),
+        });
+    Ok(JsonListing(RoomSummaries {
+        rooms: rooms.collect(),
+    }))
+}
 
 /// Read the settings and affiliations of a room.
 ///
@@ -73,5 +107,23 @@ async fn patch(
     }
 
     warn_of_unknown_users(call, &body);
+    Ok(Done)
+}
+
+/// Destroy a room.
+///
+/// Works like the Openfire endpoint.
+///
+/// # Errors
+/// - `ServiceNotFound`
+/// - `RoomNotFound`
+#[endpoint(DELETE "/hearth/v1/rooms/{roomName}", ROOMS, version(item), strict)]
+async fn delete(call: &Call, room: RoomPath) -> Result<Done> {
+    let destroyed = call
+        .service
+        .rooms
+        .destroy_room(&call.caller, &room.named())
+        .await;
+    destroyed.reword(|error| room.error(error, &room.name))?;
     Ok(Done)
 }

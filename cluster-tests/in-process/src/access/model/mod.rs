@@ -251,7 +251,7 @@ impl Model {
 /// What each operation grants and takes away.
 impl Model {
     pub(super) fn apply(&mut self, operation: &Operation, outcome: &Outcome) {
-        if let Operation::Patch(change) = operation {
+        if let Operation::Patch(change) | Operation::Manifest(change) = operation {
             return self.apply(change, outcome);
         }
 

@@ -1,30 +1,66 @@
 //! Prints the items of a cluster as a manifest.
 
-use std::collections::HashSet;
+use std::io::BufReader;
 
-use hearth_service::manifest::{Kind, ManifestItem};
-use serde_json::{Value, json};
+use hearth_rest::handlers as api;
+use hearth_service::manifest::{Kind, ManifestItem, ManifestSection, is_secret_property};
+use serde_json::{Map, Value, json};
 
-use super::cluster::Cluster;
 use super::secrets;
+use super::source::DOMAIN;
+use crate::cli::client::Client;
+use crate::cli::failure::is_unknown_endpoint;
+use crate::cli::{Failure, request};
 
-/// The kinds are in the order in which they are applied. Names and fields are sorted, and rules are in their own order.
-pub(super) fn yaml(cluster: &Cluster) -> String {
-    let mut variables = HashSet::new();
+/// The domain, and then the kinds in the order in which they are applied. Names and fields are sorted, and rules are in
+/// their own order.
+pub(super) fn read(
+    client: &Client,
+    kinds: impl Iterator<Item = Kind>,
+) -> Result<Vec<(&'static str, Value)>, Failure> {
+    let mut sections = Vec::new();
 
-    let sections = cluster.sections.iter().map(|(&kind, items)| {
+    for kind in kinds {
+        let ManifestSection { domain, items } = read_section(client, kind)?;
+        if sections.is_empty() {
+            sections.push((DOMAIN, domain.as_str().into()));
+        }
+
         let own = items
-            .iter()
+            .into_iter()
             .filter(|item| !item.from_directory && !is_for_nobody(kind, item));
         let section = match kind {
-            Kind::Rules => Value::from_iter(own.map(|rule| rule.settings.clone())),
+            Kind::Rules => Value::from_iter(own.map(|rule| rule.settings)),
             _ => Value::from_iter(
-                own.map(|item| (item.name.as_str(), declaration(kind, item, &mut variables))),
+                own.map(|item| (item.name.clone(), declaration(kind, item, &domain))),
             ),
         };
-        hearth_rest::yaml::write(&json!({ kind.name(): section }))
-    });
-    Vec::from_iter(sections).join("\n")
+        sections.push((kind.name(), section));
+    }
+    Ok(sections)
+}
+
+pub(super) fn yaml(sections: Vec<(&str, Value)>) -> String {
+    let section = |(key, value): (&str, Value)| hearth_rest::yaml::write(&json!({ key: value }));
+    Vec::from_iter(sections.into_iter().map(section)).join("\n")
+}
+
+pub(super) fn json(sections: Vec<(&str, Value)>) -> String {
+    let members = sections
+        .into_iter()
+        .map(|(key, value)| (key.to_owned(), value));
+    format!("{:#}\n", Value::from(Map::from_iter(members)))
+}
+
+fn read_section(client: &Client, kind: Kind) -> Result<ManifestSection, Failure> {
+    let request = request::to_item(&api::manifest::READ, |_| Some(kind.name().to_owned()))?;
+
+    match client.execute(&request) {
+        Err(failure) if is_unknown_endpoint(&failure) => {
+            Err("manifests need release 0.6 or later on every node that can respond".into())
+        }
+        response => Ok(serde_json::from_reader(BufReader::new(response?.reader()))?),
+    }
 }
 
 /// A bookmark outlives its last group or user, but could not be created like that.
@@ -36,14 +72,22 @@ fn is_for_nobody(kind: Kind, ManifestItem { settings, .. }: &ManifestItem) -> bo
         && is_empty("users")
 }
 
-fn declaration(kind: Kind, item: &ManifestItem, variables: &mut HashSet<String>) -> Value {
-    let mut settings = item.settings.clone();
-    if let Some(field) = secrets::field(kind).filter(|_| item.has_secret) {
-        settings[field] = secrets::placeholder(kind, &item.name, variables);
-    }
+fn declaration(kind: Kind, item: ManifestItem, domain: &str) -> Value {
+    let placeholder = || secrets::placeholder(kind, &item.name, domain);
+    let mut settings = item.settings;
 
     match kind {
+        Kind::Properties
+            if item.has_secret || is_secret_property(&item.name) && settings["value"] != "" =>
+        {
+            placeholder()
+        }
         Kind::Properties => settings["value"].take(),
+        Kind::Rooms => {
+            // The null lets a diff notice a password that somebody sets by hand.
+            settings["password"] = json!(item.has_secret.then(placeholder));
+            settings
+        }
         _ => settings,
     }
 }

@@ -3,22 +3,18 @@
 //! ```text
 //! yaml        parses YAML and JSON into nodes that know their line
 //! source      reads the items that the files declare
-//! kinds       what differs between the kinds of items
-//! cluster     reads the items that the cluster has
-//! export      prints those as a manifest
-//! plan        compares both, and checks the references between items
-//! rules       merges the ordered list of communication rules
+//! body        turns them into the body of a request
 //! secrets     writes and fills the placeholders of secrets
-//! apply       checks the plan with dry runs, and executes it
+//! send        sends it to a node, which checks and applies it
+//! print       prints the node's report
+//! export      prints the items of a cluster as a manifest
 //! ```
 
-mod apply;
-mod cluster;
+mod body;
 mod export;
-mod kinds;
-mod plan;
-mod rules;
+mod print;
 mod secrets;
+mod send;
 mod source;
 mod yaml;
 
@@ -26,14 +22,19 @@ use std::path::PathBuf;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
-use hearth_service::manifest::Kind;
+use hearth_rest::error::ErrorKind;
+use hearth_rest::handlers as api;
+use hearth_rest::routes::Endpoint;
+use hearth_service::manifest::{ChangeReport, Kind};
 
-use self::cluster::Cluster;
-use self::plan::Plan;
+use self::body::Body;
+use self::print::Tense;
+use self::send::send;
 use self::source::Manifest;
-use crate::cli::client::Client;
+use crate::cli::client::{ApiRequest, Client};
 use crate::cli::connect_options::ConnectOptions;
-use crate::cli::{Failure, Status, print_stdout, refusal};
+use crate::cli::failure::is_error;
+use crate::cli::{Failure, Status, print_stdout, prompt, refusal, request};
 
 /// How many errors are printed.
 const ERRORS_MAX: usize = 20;
@@ -44,6 +45,9 @@ pub(crate) struct Command {
     action: Action,
     #[command(flatten)]
     connection: ConnectOptions,
+    /// Print JSON: the manifest, or the API's report of the changes.
+    #[arg(long, global = true, help_heading = "Output")]
+    json: bool,
 }
 
 #[derive(Debug, Subcommand)]
@@ -55,16 +59,16 @@ enum Action {
     Export(Selection),
     /// Show what `apply` would change, field by field. Exits with 8 if there is anything.
     Diff(Comparison),
-    /// Validate a manifest, then create and change what differs from it.
+    /// Create, change and delete what differs from a manifest, in one atomic change.
     ///
-    /// Omitted items, fields and entries stay as they are. An interrupted run can be repeated.
+    /// Omitted items, fields and entries stay as they are.
     Apply {
         #[command(flatten)]
         comparison: Comparison,
-        /// Confirm the deletions of --prune.
-        #[arg(long, short, requires = "prune")]
+        /// Confirm the deletions of --prune and of items that are null.
+        #[arg(long, short)]
         yes: bool,
-        /// Let the cluster validate the changes, and print them without changing anything.
+        /// Check your permissions too, and print the changes without making them.
         #[arg(long)]
         dry_run: bool,
     },
@@ -96,7 +100,7 @@ struct Comparison {
 }
 
 impl Comparison {
-    fn plan(&self, client: &Client) -> Result<Plan, Failure> {
+    fn read(&self) -> Result<Manifest, Failure> {
         let mut manifest = Manifest::read(&self.file)?;
         manifest
             .sections
@@ -114,10 +118,16 @@ impl Comparison {
             )
             .into());
         }
+        Ok(manifest)
+    }
 
-        let cluster =
-            Cluster::read(client, manifest.sections.keys().copied())?.with_referenced(client)?;
-        Plan::new(&manifest, &cluster, self.prune)
+    fn request(&self, endpoint: &Endpoint) -> ApiRequest {
+        let request = request::to(endpoint);
+        if self.prune {
+            request.with("prune=true")
+        } else {
+            request
+        }
     }
 }
 
@@ -130,16 +140,20 @@ impl Command {
                 let kinds = Kind::ALL
                     .into_iter()
                     .filter(|kind| selection.includes(*kind));
-                print_stdout(&export::yaml(&Cluster::read(&client, kinds)?))
+                let sections = export::read(&client, kinds)?;
+
+                match self.json {
+                    true => print_stdout(&export::json(sections)),
+                    false => print_stdout(&export::yaml(sections)),
+                }
             }
             Action::Diff(comparison) => {
-                let plan = comparison.plan(&client)?;
-                print_stdout(&String::from_iter(
-                    plan.steps.iter().map(ToString::to_string),
-                ))?;
-                eprintln!("{}", plan.summary());
+                let manifest = comparison.read()?;
+                let body = Body::of(&manifest)?;
 
-                match plan.steps.is_empty() {
+                let mut report = send(&client, &comparison.request(&api::manifest::DIFF), &body)?;
+                print::report(&mut report, &body, self.json, Tense::Planned)?;
+                match report.changes.is_empty() {
                     true => Ok(()),
                     false => Err(refusal(Status::Different, "")),
                 }
@@ -149,23 +163,58 @@ impl Command {
                 yes,
                 dry_run,
             } => {
-                if comparison.prune && !yes && !dry_run {
+                let is_confirmed = yes || dry_run;
+                if comparison.prune && !is_confirmed {
                     let text = "--prune deletes items, and needs --yes; review them with `hearth manifest diff --prune`";
                     return Err(refusal(Status::Usage, text));
                 }
-                apply::run(&client, &comparison.plan(&client)?, dry_run)
+
+                let manifest = comparison.read()?;
+                let body = Body::of(&manifest)?;
+                if body.has_deletions && !is_confirmed {
+                    let text = "the manifest deletes the items that are null, which needs --yes; review them with `hearth manifest diff`";
+                    return Err(refusal(Status::Usage, text));
+                }
+
+                let request = comparison.request(&api::manifest::APPLY);
+                let asks = prompt::is_interactive() && !dry_run;
+                let mut report = apply(&client.with_dry_run(dry_run), &request, &body, asks)?;
+                let tense = if dry_run {
+                    Tense::Planned
+                } else {
+                    Tense::Applied
+                };
+                print::report(&mut report, &body, self.json, tense)
             }
         }
     }
 }
 
-/// Prints the errors, and fails if there are any.
-fn report(errors: &[String], status: Status) -> Result<(), Failure> {
+/// With `asks`, the user has to confirm a lockout. Nobody could answer in a pipeline, so the report only warns of it.
+fn apply(
+    client: &Client,
+    request: &ApiRequest,
+    body: &Body,
+    asks: bool,
+) -> Result<ChangeReport, Failure> {
+    if asks {
+        match send(client, request, body) {
+            Err(failure) if is_error(&failure, ErrorKind::AdminLockout) => {
+                prompt::confirm_lockout(&failure)?
+            }
+            result => return result,
+        }
+    }
+    send(client, &request.with("confirmLockout=true"), body)
+}
+
+/// Prints the first of `count` errors, and fails if there are any.
+fn report_errors(errors: &[String], count: usize, status: Status) -> Result<(), Failure> {
     for error in errors.iter().take(ERRORS_MAX) {
         eprintln!("{}", crate::cli::output::sanitize(error));
     }
 
-    match errors.len() {
+    match count {
         0 => Ok(()),
         1 => Err(refusal(
             status,

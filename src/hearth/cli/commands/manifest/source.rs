@@ -10,14 +10,18 @@ use encoding_rs::{Encoding, UTF_8};
 use hearth_service::Invalid;
 use hearth_service::manifest::Kind;
 use hearth_service::suggestion::did_you_mean;
+use serde_json::Value;
 
 use super::yaml::{self, Content, Member, Node};
 use crate::cli::{Failure, prompt};
 
+/// The top-level key with the domain that a manifest was written for.
+pub(super) const DOMAIN: &str = "domain";
 const EXTENSIONS: [&str; 3] = ["yaml", "yml", "json"];
 
 #[derive(Default)]
 pub(super) struct Manifest {
+    pub domain: Option<String>,
     /// A kind that is present but empty matters to `--prune`.
     pub sections: BTreeMap<Kind, Vec<Declared>>,
 }
@@ -39,6 +43,34 @@ impl Declared {
             self.file,
             self.node.line_of(path).unwrap_or(self.line)
         )
+    }
+
+    /// Like [`Self::location`]. Without a path, it looks for an entry that the message quotes.
+    pub(super) fn location_of(&self, path: &[String], message: &str) -> String {
+        let fields = self.node.members().unwrap_or_default().iter();
+        let mut entries = fields.flat_map(|field| field.value.members().unwrap_or_default());
+
+        match entries.find(|entry| {
+            path.is_empty()
+                && message
+                    .split(';')
+                    .next()
+                    .is_some_and(|text| text.contains(&format!("{:?}", entry.key)))
+        }) {
+            Some(entry) => format!("{}:{}", self.file, entry.line),
+            None => self.location(path),
+        }
+    }
+
+    /// Such as `room board`. A rule is named by its parties.
+    pub(super) fn label(&self, kind: Kind) -> String {
+        let rule = (kind == Kind::Rules).then(|| self.node.to_json(&Value::Null));
+        let party = |side| rule.as_ref()?[side].as_str();
+
+        match (party("from"), party("to")) {
+            (Some(from), Some(to)) => format!("rule {from} to {to}"),
+            _ => super::print::label(kind, &self.name),
+        }
     }
 
     pub(super) fn error(&self, label: &str, invalid: &Invalid) -> String {
@@ -100,6 +132,11 @@ impl Manifest {
             .iter()
             .filter(|section| !section.key.starts_with("x-"))
         {
+            if section.key == DOMAIN {
+                self.set_domain(file, section)?;
+                continue;
+            }
+
             let kind = Kind::from_name(&section.key).ok_or_else(|| {
                 let advice = match did_you_mean(&section.key, Kind::NAMES) {
                     none if none.is_empty() => {
@@ -119,6 +156,26 @@ impl Manifest {
                 .extend(items(file, kind, section)?);
         }
         Ok(())
+    }
+
+    /// The domain of one file holds for all.
+    fn set_domain(&mut self, file: &str, member: &Member) -> Result<(), Failure> {
+        let Content::Scalar { text, .. } = &member.value.content else {
+            return Err(at(
+                file,
+                member.line,
+                "domain must be a text, such as example.org",
+            ));
+        };
+
+        match self.domain.replace(text.clone()) {
+            Some(other) if other != *text => Err(at(
+                file,
+                member.line,
+                format!("the domain differs from {other}, which another part of the manifest has"),
+            )),
+            _ => Ok(()),
+        }
     }
 }
 

@@ -159,6 +159,28 @@ fn group_builders() -> Vec<Builder> {
             let (name, definition) = ("all".into(), group(input));
             groups::Command::Update { name, definition }.into()
         },
+        |input| {
+            Command::from(groups::Command::Patch(Box::new(groups::Patch {
+                name: "all".into(),
+                description: Some(Some(input.text())),
+                members: input.others().map(|jid| (jid, None)).collect(),
+                ..groups::Patch::default()
+            })))
+        },
+        |input| {
+            let requests = input.list(|number| {
+                let (name, definition) = (format!("new{number}"), groups::Definition::default());
+                jobs::Request {
+                    command: groups::Command::Create { name, definition }.into(),
+                    audit: Some(arbitrary::audit_entry("created a group".into())),
+                    precondition: None,
+                }
+            });
+            Command::from(crate::atomic::Change {
+                requests,
+                allows_lockout: false,
+            })
+        },
         |_| groups::Command::Delete("all".into()).into(),
         |_| {
             let (id, from, to) = ([0; 16], "synced0".into(), "renamed".into());

@@ -273,6 +273,21 @@ fn room_builders() -> Vec<Builder> {
                 invite: true,
             }))
         },
+        |input| {
+            let promoted = |jid| {
+                (
+                    crate::affiliations::Affiliate::User(jid),
+                    Some(Affiliation::Admin),
+                )
+            };
+            Command::from(rooms::Command::Patch(Box::new(rooms::Patch {
+                address: room("big"),
+                settings: rooms::SettingsPatch::default(),
+                subject: None,
+                affiliations: input.others().map(promoted).collect(),
+                invite: true,
+            })))
+        },
         |input| invite(Some(input.serial), invitees(input.count), input.text()),
         |input| {
             let groups = input.list(|number| UserOrGroup::Group(format!("synced{number}")));

@@ -27,6 +27,7 @@ pub(super) fn setup() -> Vec<Command> {
         create_key("portal", SMALL),
         set_property(SMALL),
         upload(SMALL, 0),
+        shared_bookmarks::Command::Set((remote_room(), Default::default())).into(),
     ]
 }
 
@@ -167,6 +168,11 @@ pub(super) fn builders() -> Vec<Builder> {
         },
         |input| properties::Command::Seed(many_properties(input)).into(),
         |input| {
+            let values = many_properties(input).into_iter();
+            properties::Command::Patch(values.map(|(key, value)| (key, Some(value))).collect())
+                .into()
+        },
+        |input| {
             let edit = |(key, value)| properties::Edit {
                 key,
                 old: None,
@@ -208,17 +214,27 @@ pub(super) fn builders() -> Vec<Builder> {
         },
         |input| communication_rules::Command::Add((rule(input.text()), None)).into(),
         |input| communication_rules::Command::Replace(input.list(|_| rule(input.share()))).into(),
+        |input| {
+            let add = |_| communication_rules::Edit::Add((rule(input.share()), None));
+            communication_rules::Command::Patch(input.list(add)).into()
+        },
         |input| communication_rules::Command::AddPresumed(presumed(input)).into(),
         |input| communication_rules::Command::RemovePresumed(presumed(input)).into(),
         |input| {
-            let room =
-                crate::rooms::Address::of(&BareJid::parse("lobby@rooms.elsewhere.org").unwrap());
             let bookmark = shared_bookmarks::Bookmark {
                 name: Some(input.text()),
                 users: input.list(|number| name(&format!("u{number}"))),
                 ..Default::default()
             };
-            shared_bookmarks::Command::Set((room.unwrap(), bookmark.into())).into()
+            shared_bookmarks::Command::Set((remote_room(), bookmark.into())).into()
+        },
+        |input| {
+            let patch = shared_bookmarks::Patch {
+                name: Some(Some(input.text())),
+                users: input.list(|number| (name(&format!("u{number}")), true)),
+                ..Default::default()
+            };
+            shared_bookmarks::Command::Patch((remote_room(), patch.into())).into()
         },
         create_webhook,
         |input| {
@@ -268,6 +284,10 @@ pub(super) fn builders() -> Vec<Builder> {
 
 fn presumed(input: Input) -> (crate::groups::PresumedGroup, Vec<BareJid>) {
     (crate::groups::PresumedGroup::Any, input.others().collect())
+}
+
+fn remote_room() -> crate::rooms::Address {
+    crate::rooms::Address::of(&BareJid::parse("lobby@rooms.elsewhere.org").unwrap()).unwrap()
 }
 
 fn rule(description: String) -> std::sync::Arc<communication_rules::Rule> {

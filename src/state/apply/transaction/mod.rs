@@ -8,11 +8,13 @@
 //! 6. The audit log and the change feed get their entries, and the outcome is remembered.
 //!
 //! For an entry that executes lines of a job, 2 to 6 are repeated for each line. Before format 3,
-//! the feed gets one merged entry for all lines.
+//! the feed gets one merged entry for all lines. They are also repeated for each command of an [`atomic`] change.
 //!
 //! A [`Transaction`] yields one [`Step`] at a time and takes its result. The owner of the
 //! collections executes the steps: [`crate::State`] directly, the actors through messages. It ends
 //! as an [`Executed`], which holds the last appends to the audit log and the feed.
+
+mod atomic;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -125,6 +127,9 @@ pub struct Transaction {
     table_bytes: usize,
     /// Whether a deleted account has data left, which the next line of a job must not see.
     has_pending_cleanup: bool,
+    /// Within an atomic change, [`Effect::AdminsChanged`] is only noted in `has_admin_changes`.
+    defers_admin_changes: bool,
+    has_admin_changes: bool,
     applied: Applied,
 }
 
@@ -195,8 +200,15 @@ impl Transaction {
             outputs: 0,
             table_bytes: 0,
             has_pending_cleanup: false,
+            defers_admin_changes: false,
+            has_admin_changes: false,
             applied: earlier_outcome.unwrap_or(Ok(Reply::Done)).into(),
         }
+    }
+
+    /// The id of the request, unless the entry is a retry.
+    pub fn request_id(&self) -> Option<RequestId> {
+        self.id
     }
 
     /// The next step, until there is none.
@@ -275,13 +287,21 @@ impl Transaction {
             read_set.provenance = Some(self.authority.provenance(name, &read_set));
         }
 
-        Some(match self.check_allowed(&command, &read_set) {
-            Ok(()) => Step::execute(command, read_set),
-            Err(refusal) => Step::refuse(command, read_set, refusal),
-        })
+        let precondition = self.precondition.as_deref();
+        Some(
+            match self.check_allowed(&command, precondition, &read_set) {
+                Ok(()) => Step::execute(command, read_set),
+                Err(refusal) => Step::refuse(command, read_set, refusal),
+            },
+        )
     }
 
-    fn check_allowed(&self, command: &Command, read_set: &ReadSet) -> Result<(), Refusal> {
+    fn check_allowed(
+        &self,
+        command: &Command,
+        precondition: Option<&Precondition>,
+        read_set: &ReadSet,
+    ) -> Result<(), Refusal> {
         self.authority.check(command, read_set, &self.cx)?;
         if let Some(credential) = self.credential {
             credential.check(&self.authority, read_set, self.cx.at)?;
@@ -289,7 +309,7 @@ impl Transaction {
         ldap_ownership::check(command, read_set)?;
         cleanups::check(command, read_set)?;
 
-        match &self.precondition {
+        match precondition {
             Some(precondition) if !precondition.holds(read_set) => Err(Refusal::PreconditionFailed),
             _ => Ok(()),
         }
@@ -426,6 +446,10 @@ impl Transaction {
         match &effect {
             Effect::MessageOffered(message) if self.cx.rules().has_one_delivery_path() => {
                 self.offers.push(Arc::clone(message));
+                return;
+            }
+            Effect::AdminsChanged { .. } if self.defers_admin_changes => {
+                self.has_admin_changes = true;
                 return;
             }
             Effect::UserRenamed { from, to } => {

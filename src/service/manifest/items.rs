@@ -1,78 +1,27 @@
-//! The configuration of a cluster as named documents, which `hearth manifest` exports and compares with a file.
+//! The items of a cluster as the documents of a manifest.
 
 use std::sync::Arc;
 
 use data_encoding::HEXLOWER;
 use hearth_base::jid::Domain;
 use hearth_base::scopes::{Area, Scope};
-use hearth_state::State;
-use hearth_state::properties::{CLUSTER_KEY, MAX_VALUE_CHARS};
+use hearth_state::communication_rules::Rule;
+use hearth_state::properties::CLUSTER_KEY;
 use hearth_state::rooms::Address;
+use hearth_state::services::MucService;
+use hearth_state::{State, federation};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
+use super::Kind;
 use crate::communication_rules::{MAX_DESCRIPTION_CHARS, action_name, party_name};
 use crate::federation::policy_name;
 use crate::patch::{BookmarkDocument, Document, GroupDocument, RoomDocument};
-use crate::properties::{DOMAIN, is_masked};
+use crate::properties::{DOMAIN, is_flag_or_number, is_masked, is_secret_key};
 use crate::rooms::services;
 use crate::{Caller, Invalid};
-
-/// In the order in which they are written: an item can refer only to its own kind and to earlier ones. Properties come
-/// last, because they can restrict the other writes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Kind {
-    Groups,
-    Services,
-    Rooms,
-    Bookmarks,
-    Federation,
-    Rules,
-    Properties,
-}
-
-impl Kind {
-    pub const ALL: [Self; 7] = [
-        Self::Groups,
-        Self::Services,
-        Self::Rooms,
-        Self::Bookmarks,
-        Self::Federation,
-        Self::Rules,
-        Self::Properties,
-    ];
-
-    pub const NAMES: [&str; 7] = [
-        "groups",
-        "services",
-        "rooms",
-        "bookmarks",
-        "federation",
-        "rules",
-        "properties",
-    ];
-
-    pub const fn name(self) -> &'static str {
-        Self::NAMES[self as usize]
-    }
-
-    pub fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|kind| kind.name() == name)
-    }
-
-    /// The scope that reads it.
-    pub fn scope(self) -> Scope {
-        let area = match self {
-            Self::Groups | Self::Rules => Area::Groups,
-            Self::Services | Self::Rooms | Self::Bookmarks => Area::Rooms,
-            Self::Federation => Area::Federation,
-            Self::Properties => Area::Properties,
-        };
-        area.read()
-    }
-}
 
 /// All items of one kind.
 #[derive(Serialize, Deserialize, JsonSchema)]
@@ -132,8 +81,17 @@ pub fn secret_digest(name: &str, secret: &str) -> String {
 #[serde(default, deny_unknown_fields)]
 pub struct ServiceDocument {
     #[schemars(length(max = services::DESCRIPTION_MAX))]
-    description: Option<String>,
-    hidden: bool,
+    pub(super) description: Option<String>,
+    pub(super) hidden: bool,
+}
+
+impl ServiceDocument {
+    pub(super) fn of(service: &MucService) -> Self {
+        Self {
+            description: service.description.clone(),
+            hidden: service.hidden,
+        }
+    }
 }
 
 impl Document for ServiceDocument {
@@ -149,8 +107,17 @@ impl Document for ServiceDocument {
 #[serde(default, deny_unknown_fields)]
 pub struct FederationDocument {
     #[schemars(extend("enum" = ["allow", "deny", "push"]))]
-    policy: String,
-    dialback: bool,
+    pub(super) policy: String,
+    pub(super) dialback: bool,
+}
+
+impl FederationDocument {
+    pub(super) fn of(rule: &federation::Rule) -> Self {
+        Self {
+            policy: policy_name(rule.policy).to_owned(),
+            dialback: rule.dialback,
+        }
+    }
 }
 
 impl Document for FederationDocument {
@@ -165,12 +132,12 @@ impl Document for FederationDocument {
 #[serde(default, deny_unknown_fields)]
 pub struct RuleDocument {
     #[schemars(extend("enum" = ["allow", "deny"]))]
-    action: String,
-    from: String,
-    to: String,
-    enabled: bool,
+    pub(super) action: String,
+    pub(super) from: String,
+    pub(super) to: String,
+    pub(super) enabled: bool,
     #[schemars(length(max = MAX_DESCRIPTION_CHARS))]
-    description: String,
+    pub(super) description: String,
 }
 
 impl Default for RuleDocument {
@@ -185,24 +152,29 @@ impl Default for RuleDocument {
     }
 }
 
+impl RuleDocument {
+    pub(super) fn of(rule: &Rule, own: &Domain) -> Self {
+        Self {
+            action: action_name(rule.action).to_owned(),
+            from: party_name(&rule.from, own),
+            to: party_name(&rule.to, own),
+            enabled: rule.is_enabled,
+            description: rule.description.clone(),
+        }
+    }
+
+    /// A rule has no name of its own, so its parties identify it.
+    pub(super) fn name(&self) -> String {
+        format!("{} to {}", self.from, self.to)
+    }
+}
+
 impl Document for RuleDocument {
     const PATCH_NAME: &'static str = "RulePatch";
 
     fn normalize(&mut self, _: &str) -> Result<(), Invalid> {
         require("action", &self.action)
     }
-}
-
-#[derive(Default, Serialize, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-pub struct PropertyDocument {
-    /// `None` if the property is not set, or is a secret.
-    #[schemars(length(max = MAX_VALUE_CHARS))]
-    value: Option<String>,
-}
-
-impl Document for PropertyDocument {
-    const PATCH_NAME: &'static str = "PropertyPatch";
 }
 
 fn require(field: &str, value: &str) -> Result<(), Invalid> {
@@ -220,24 +192,48 @@ pub fn room_name(address: &Address, own: &Domain) -> String {
     }
 }
 
-type Items = Box<dyn Iterator<Item = ManifestItem>>;
-
-/// The items of one kind. The document of a group or a room can be large, so it is built only when it is taken.
-pub fn items(state: &State, own: &Domain, caller: &Caller, kind: Kind) -> Items {
-    let reads_backups = caller.has_scope(Area::Backup.read());
+/// Whether the caller can read the secrets of this kind elsewhere, and so may find out whether one is unchanged.
+pub(super) fn reads_secrets(caller: &Caller, kind: Kind) -> bool {
     let changes_rooms = caller.has_scope(Scope {
         area: Area::Rooms,
         writes: true,
     });
+    caller.has_scope(Area::Backup.read()) || kind == Kind::Rooms && changes_rooms
+}
+
+/// Whether a manifest treats this property as a secret. The API masks fewer, because Openfire's clients read the others.
+pub fn is_secret_property(key: &str) -> bool {
+    let last = key.rsplit('.').next().unwrap_or_default().to_lowercase();
+    let is_credential = [
+        "keypass",
+        "trustpass",
+        "passphrase",
+        "apikey",
+        "api-key",
+        "api_key",
+        "token",
+        "privatekey",
+    ]
+    .iter()
+    .any(|word| last.ends_with(word));
+
+    is_secret_key(key) || is_credential && !is_flag_or_number(key)
+}
+
+type Items = Box<dyn Iterator<Item = ManifestItem>>;
+
+/// The items of one kind. The document of a group or a room can be large, so it is built only when it is taken.
+pub fn items(state: &State, own: &Domain, caller: &Caller, kind: Kind) -> Items {
+    let reads_secrets = reads_secrets(caller, kind);
 
     let small: Vec<ManifestItem> = match kind {
         Kind::Groups => return groups(state, own.clone()),
-        Kind::Rooms => return rooms(state, own.clone(), reads_backups || changes_rooms),
+        Kind::Rooms => return rooms(state, own.clone(), reads_secrets),
         Kind::Services => chat_services(state, own).collect(),
         Kind::Bookmarks => bookmarks(state, own).collect(),
         Kind::Federation => federation_rules(state).collect(),
         Kind::Rules => communication_rules(state, own).collect(),
-        Kind::Properties => properties(state, reads_backups).collect(),
+        Kind::Properties => properties(state, reads_secrets).collect(),
     };
     Box::new(small.into_iter())
 }
@@ -281,11 +277,10 @@ fn rooms(state: &State, own: Domain, reads_passwords: bool) -> Items {
 
 fn chat_services(state: &State, own: &Domain) -> impl Iterator<Item = ManifestItem> {
     state.services.iter().map(|(domain, service)| {
-        let document = ServiceDocument {
-            description: service.description.clone(),
-            hidden: service.hidden,
-        };
-        ManifestItem::new(hearth_state::services::label(domain, own), document)
+        ManifestItem::new(
+            hearth_state::services::label(domain, own),
+            ServiceDocument::of(service),
+        )
     })
 }
 
@@ -300,26 +295,13 @@ fn bookmarks(state: &State, own: &Domain) -> impl Iterator<Item = ManifestItem> 
 }
 
 fn federation_rules(state: &State) -> impl Iterator<Item = ManifestItem> {
-    state.federation.rules().map(|(domain, rule)| {
-        let document = FederationDocument {
-            policy: policy_name(rule.policy).to_owned(),
-            dialback: rule.dialback,
-        };
-        ManifestItem::new(domain.as_str(), document)
-    })
+    let rules = state.federation.rules();
+    rules.map(|(domain, rule)| ManifestItem::new(domain.as_str(), FederationDocument::of(rule)))
 }
 
 fn communication_rules(state: &State, own: &Domain) -> impl Iterator<Item = ManifestItem> {
-    state.communication_rules.list().iter().map(|(_, rule)| {
-        let document = RuleDocument {
-            action: action_name(rule.action).to_owned(),
-            from: party_name(&rule.from, own),
-            to: party_name(&rule.to, own),
-            enabled: rule.is_enabled,
-            description: rule.description.clone(),
-        };
-        ManifestItem::new("", document)
-    })
+    let rules = state.communication_rules.list().iter();
+    rules.map(|(_, rule)| ManifestItem::new("", RuleDocument::of(rule, own)))
 }
 
 /// The domain and the cluster key identify the cluster, and cannot be set.
@@ -331,6 +313,6 @@ fn properties(state: &State, reads_secrets: bool) -> impl Iterator<Item = Manife
         let is_secret = is_masked(state, key) && !stored.value.is_empty();
         let value = Some(stored.value.clone()).filter(|_| !is_secret);
         let secret = Some(stored.value.as_str()).filter(|_| is_secret);
-        ManifestItem::new(key, PropertyDocument { value }).with_secret(secret, reads_secrets)
+        ManifestItem::new(key, json!({ "value": value })).with_secret(secret, reads_secrets)
     })
 }

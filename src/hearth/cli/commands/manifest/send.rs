@@ -1,0 +1,142 @@
+//! Sends a manifest to a node that has the endpoint, and says in which lines its errors are.
+
+use std::time::Duration;
+
+use hearth_rest::bodies::manifest::ItemProblem;
+use hearth_rest::error::ErrorKind;
+use hearth_service::manifest::ChangeReport;
+use serde::Deserialize;
+use ureq::http::header;
+
+use super::body::Body;
+use super::report_errors;
+use crate::cli::client::{ApiRequest, ApiResponse, Client};
+use crate::cli::failure::is_unknown_endpoint;
+use crate::cli::{Failure, Status, refusal};
+
+/// How often each address is tried. A load balancer sends each attempt to another node.
+const ATTEMPTS_PER_ADDRESS: usize = 30;
+/// How often a request is sent while its API key is at its rate limit.
+const ATTEMPTS_WHILE_LIMITED: usize = 10;
+/// Pruning can take long however small the manifest is.
+const EXTRA_TIME: Duration = Duration::from_secs(120);
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Problems {
+    errors: Vec<ItemProblem>,
+    error_count: usize,
+}
+
+pub(super) fn send(
+    client: &Client,
+    request: &ApiRequest,
+    body: &Body,
+) -> Result<ChangeReport, Failure> {
+    let request = request.clone().json(&body.json).with_extra_time(EXTRA_TIME);
+
+    match send_once(client, &request, body) {
+        Err(failure) if is_unknown_endpoint(&failure) => {}
+        result => return result,
+    }
+
+    // During a rolling upgrade, only some nodes have the endpoint.
+    let nodes = client.each_node();
+    for node in nodes
+        .iter()
+        .cycle()
+        .take(nodes.len() * ATTEMPTS_PER_ADDRESS)
+    {
+        match send_once(node, &request, body) {
+            Err(failure) if is_unknown_endpoint(&failure) || is_unreached(&failure) => {}
+            result => return result,
+        }
+    }
+    let remedy = "upgrade a node, give the address of an upgraded one with --url, or use the hearth command of the cluster's release";
+    Err(refusal(
+        Status::Failed,
+        format!("no node of release 0.7 or later has answered, so nothing was changed; {remedy}"),
+    ))
+}
+
+fn is_unreached(failure: &Failure) -> bool {
+    let refusal = failure.downcast_ref::<crate::cli::failure::Refusal>();
+    refusal
+        .is_some_and(|refusal| refusal.status == Status::Unavailable && refusal.response.is_none())
+}
+
+fn send_once(client: &Client, request: &ApiRequest, body: &Body) -> Result<ChangeReport, Failure> {
+    let response = within_rate_limit(client, request)?;
+    let status = response.status();
+    if status == 200 {
+        return Ok(serde_json::from_reader(std::io::BufReader::new(
+            response.reader(),
+        ))?);
+    }
+
+    let text = response.text()?;
+    if let Ok(Problems {
+        errors,
+        error_count,
+    }) = serde_json::from_str(&text)
+    {
+        let lines = Vec::from_iter(errors.iter().map(|problem| describe(problem, body)));
+        report_errors(
+            &lines,
+            error_count,
+            errors.first().map_or(Status::Failed, exit_status),
+        )?;
+    }
+    Err(ApiResponse::failure(status, &text))
+}
+
+/// Waits for as long as a rate limit asks.
+fn within_rate_limit(client: &Client, request: &ApiRequest) -> Result<ApiResponse, Failure> {
+    for _ in 1..ATTEMPTS_WHILE_LIMITED {
+        let response = client.send(request)?;
+        let pause = response
+            .header(header::RETRY_AFTER)
+            .and_then(|seconds| seconds.parse().ok());
+
+        match pause.filter(|_| response.status() == 429) {
+            Some(seconds) => std::thread::sleep(Duration::from_secs(seconds)),
+            None => return Ok(response),
+        }
+    }
+    client.send(request)
+}
+
+fn describe(problem: &ItemProblem, body: &Body) -> String {
+    let ItemProblem {
+        item,
+        path,
+        message,
+        ..
+    } = problem;
+
+    match body.sources.get(item) {
+        Some(declared) => format!(
+            "{}: {}: {message}",
+            declared.location_of(path, message),
+            declared.label(item.kind)
+        ),
+        None => format!("{}: {message}", super::print::label(item.kind, &item.name)),
+    }
+}
+
+/// A reference to an item that is missing is a mistake in the manifest, like any other.
+fn exit_status(problem: &ItemProblem) -> Status {
+    let references = [
+        ErrorKind::GroupNotFound,
+        ErrorKind::ServiceNotFound,
+        ErrorKind::RoomNotFound,
+    ];
+
+    match references
+        .iter()
+        .any(|kind| kind.exception() == problem.exception)
+    {
+        true => Status::Failed,
+        false => Status::of_http(problem.status),
+    }
+}

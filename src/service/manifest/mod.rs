@@ -1,0 +1,283 @@
+//! Manifests: the configuration of a cluster as named documents, and its change in one atomic step.
+//!
+//! Nothing here predicts a result. The managers' ordinary methods run against a copy of the state, which records their
+//! commands. Those become one change, and the report compares the states before and after it.
+//!
+//! ```text
+//! kind, items   the kinds of items; the items of a cluster as documents
+//! declared      what a request declares, and the errors of its items
+//! domain        translates the names of a manifest from another cluster
+//! draft         turns the declared items into commands
+//! report        the differences between two states
+//! ```
+
+mod declared;
+mod domain;
+mod draft;
+mod items;
+mod kind;
+mod report;
+
+use std::sync::Arc;
+
+use futures_util::FutureExt;
+use hearth_actors::Transition;
+use hearth_state::atomic::AdminAccess;
+use hearth_state::{Refusal, RequestId, State};
+use tokio::sync::Semaphore;
+
+pub use self::declared::{ItemError, ItemRef, Manifest, ManifestError, PLACEHOLDER};
+use self::draft::{Draft, Drafter};
+pub use self::items::{
+    FederationDocument, ManifestItem, ManifestSection, RuleDocument, ServiceDocument,
+    is_secret_property, items, room_name, secret_digest,
+};
+pub use self::kind::Kind;
+pub use self::report::{ChangeAction, ChangeReport, FieldChange, ItemChange, ItemWarning, Lockout};
+use crate::federation::FederationManager;
+use crate::groups::GroupManager;
+use crate::patch::PatchManager;
+use crate::patch::change::{Entries, Stopped, refused_part};
+use crate::property_manager::PropertyManager;
+use crate::rooms::RoomManager;
+use crate::shared_bookmarks::SharedBookmarkManager;
+use crate::{Backend, Caller, ServiceError, blocking};
+
+/// A large manifest takes seconds of CPU time, and memory for a copy of all that it changes.
+static THREADS: Semaphore = Semaphore::const_new(2);
+
+/// What to do with a manifest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Mode {
+    /// Only report. It needs neither the permission to write nor the values of secrets.
+    Diff,
+    Apply {
+        allows_lockout: bool,
+    },
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Options {
+    pub mode: Mode,
+    /// Whether what the manifest omits is deleted.
+    pub prune: bool,
+}
+
+pub struct ManifestManager {
+    backend: Arc<Backend>,
+    federation: Arc<FederationManager>,
+    groups: Arc<GroupManager>,
+    patches: Arc<PatchManager>,
+    properties: Arc<PropertyManager>,
+    rooms: Arc<RoomManager>,
+    bookmarks: Arc<SharedBookmarkManager>,
+}
+
+/// A change that has been checked as far as that is possible outside the log.
+struct Prepared {
+    draft: Draft,
+    /// `None` if nothing is left to propose.
+    entries: Option<Entries>,
+    /// The states around its dry run, or else around its draft.
+    expected: Transition,
+    parts: usize,
+}
+
+impl ManifestManager {
+    pub(crate) fn new(
+        backend: &Arc<Backend>,
+        federation: &Arc<FederationManager>,
+        groups: &Arc<GroupManager>,
+        patches: &Arc<PatchManager>,
+        properties: &Arc<PropertyManager>,
+        rooms: &Arc<RoomManager>,
+        bookmarks: &Arc<SharedBookmarkManager>,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+            federation: Arc::clone(federation),
+            groups: Arc::clone(groups),
+            patches: Arc::clone(patches),
+            properties: Arc::clone(properties),
+            rooms: Arc::clone(rooms),
+            bookmarks: Arc::clone(bookmarks),
+        })
+    }
+
+    /// Applies a manifest, or shows what that would do. The caller must be allowed to read its kinds.
+    ///
+    /// # Errors
+    /// An item is invalid or refused, the change would lock administrators out, or the cluster is unavailable.
+    pub async fn run(
+        self: &Arc<Self>,
+        caller: &Caller,
+        manifest: Manifest,
+        options: Options,
+    ) -> Result<ChangeReport, ManifestError> {
+        let state = self.backend.read_for(caller).await?;
+
+        // The state may have changed since, so a retry must not be compared with it.
+        let key = caller
+            .idempotency_key
+            .filter(|_| options.mode != Mode::Diff);
+        match key.and_then(|key| {
+            state
+                .requests
+                .recall(RequestId(key.id), Some(key.fingerprint))
+        }) {
+            Some(Ok(_)) => return Ok(ChangeReport::replayed()),
+            Some(Err(refusal)) => return Err(refused_part(refusal.into()).1.into()),
+            None => {}
+        }
+
+        let prepare = move |this: &Self, caller: &Caller| {
+            let prepared = this
+                .prepare(caller, state, &manifest, options)
+                .now_or_never();
+            prepared.unwrap_or_else(|| Err(ServiceError::internal("a dry run has waited").into()))
+        };
+        let mut prepared = self.on_thread(caller, prepare).await??;
+
+        let mut actual = None;
+        if let Some(entries) = prepared.entries.take() {
+            // The parts of a split change were checked for a lockout together.
+            let allows_lockout = !entries.is_one_change()
+                || options.mode
+                    == Mode::Apply {
+                        allows_lockout: true,
+                    };
+            let executed = self
+                .patches
+                .execute_entries(caller, entries, allows_lockout)
+                .await;
+            actual = executed.map_err(|stopped| prepared.draft.error(stopped, prepared.parts))?;
+        }
+
+        let report = move |this: &Self, caller: &Caller| this.report(caller, prepared, actual);
+        Ok(self.on_thread(caller, report).await?)
+    }
+
+    async fn on_thread<T: Send + 'static>(
+        self: &Arc<Self>,
+        caller: &Caller,
+        work: impl FnOnce(&Self, &Caller) -> T + Send + 'static,
+    ) -> Result<T, ServiceError> {
+        let permit = THREADS.acquire().await.map_err(ServiceError::internal)?;
+        let (this, caller) = (Arc::clone(self), caller.clone());
+        blocking::run(permit, move || work(&this, &caller)).await
+    }
+
+    /// Works only on copies of the state, so it never waits.
+    async fn prepare(
+        &self,
+        caller: &Caller,
+        state: Arc<State>,
+        manifest: &Manifest,
+        options: Options,
+    ) -> Result<Prepared, ManifestError> {
+        let (draft, steps) = Drafter::draft(self, caller, state, manifest, options).await?;
+        let is_empty = steps.is_empty();
+        let entries = Entries::new(steps, &draft.states, caller, &self.patches);
+
+        let is_real = options.mode != Mode::Diff && !caller.is_dry_run();
+        let mut prepared = Prepared {
+            expected: draft.states.clone(),
+            parts: entries.len(),
+            entries: None,
+            draft,
+        };
+        if !(is_real && entries.is_one_change()) {
+            prepared.expected = self
+                .rehearse(caller, &prepared, entries.clone(), options.mode)
+                .await?;
+        }
+
+        // An empty change is proposed only to record its idempotency key.
+        let is_needed = !is_empty || caller.idempotency_key.is_some();
+        prepared.entries = (is_real && is_needed).then_some(entries);
+        Ok(prepared)
+    }
+
+    /// Executes all entries of a change on a copy of the state.
+    async fn rehearse(
+        &self,
+        caller: &Caller,
+        prepared: &Prepared,
+        entries: Entries,
+        mode: Mode,
+    ) -> Result<Transition, ManifestError> {
+        let before = &prepared.draft.states.before;
+        let rehearsing = match mode {
+            Mode::Diff => caller.previewing(before),
+            Mode::Apply { .. } => Caller {
+                idempotency_key: None,
+                ..caller.clone()
+            }
+            .into_dry_run(before),
+        };
+
+        let executed = self
+            .patches
+            .execute_entries(&rehearsing, entries, true)
+            .await;
+        executed.map_err(|stopped| {
+            prepared.draft.error(
+                Stopped {
+                    applied: 0,
+                    ..stopped
+                },
+                prepared.parts,
+            )
+        })?;
+
+        let states = Transition {
+            before: Arc::clone(before),
+            after: self.backend.local_for(&rehearsing),
+        };
+        match self.lockout(caller, &states) {
+            Some(lockout)
+                if mode
+                    == (Mode::Apply {
+                        allows_lockout: false,
+                    }) =>
+            {
+                Err(ServiceError::from(Refusal::AdminLockout(lockout)).into())
+            }
+            _ => Ok(states),
+        }
+    }
+
+    fn lockout(
+        &self,
+        caller: &Caller,
+        states: &Transition,
+    ) -> Option<hearth_state::atomic::AdminLockout> {
+        let access =
+            |state: &State| AdminAccess::of(state, &caller.authority, self.backend.domain());
+        access(&states.before).lockout(access(&states.after))
+    }
+
+    /// `actual` has the states around the real change, if there was one and this node has seen it.
+    fn report(
+        &self,
+        caller: &Caller,
+        prepared: Prepared,
+        actual: Option<Transition>,
+    ) -> ChangeReport {
+        let own = self.backend.domain();
+        let states = actual.as_ref().unwrap_or(&prepared.expected);
+        let mut changes = report::changes(states, own);
+
+        // Others can have written between the entries.
+        if actual.is_some() && !(prepared.parts == 1 && states.before.rules().has_atomic_changes())
+        {
+            let expected = report::changes(&prepared.expected, own);
+            report::retain_items_of(&mut changes, &expected);
+        }
+
+        let mut report = ChangeReport::new(caller, changes, prepared.draft, &states.after, own);
+        report.atomic = prepared.parts <= 1;
+        report.lockout = self.lockout(caller, states).map(Into::into);
+        report
+    }
+}

@@ -1,0 +1,158 @@
+//! Executes commands as an [atomic change](hearth_state::atomic), or in parts where one log entry cannot hold them.
+
+use std::sync::Arc;
+
+use hearth_actors::Transition;
+use hearth_state::atomic::Change;
+use hearth_state::jobs::Request as Part;
+use hearth_state::{Command, Refusal, State};
+
+use super::{PatchManager, split};
+use crate::backend::Request;
+use crate::{AuditText, Caller, ServiceError};
+
+/// A command of a change, with the number of the item that it is for.
+#[derive(Clone)]
+pub(crate) struct Step {
+    pub item: usize,
+    pub part: Part,
+}
+
+/// The log entries of a change.
+#[derive(Clone)]
+pub(crate) struct Entries {
+    /// The commands of each entry. Before format 7, each has one.
+    entries: Vec<Vec<Step>>,
+    is_legacy: bool,
+}
+
+/// Why a change has stopped.
+pub(crate) struct Stopped {
+    pub error: ServiceError,
+    /// The item whose command was refused.
+    pub item: Option<usize>,
+    /// How many log entries were applied before.
+    pub applied: usize,
+}
+
+impl Entries {
+    /// `before` and `after` are the states around a draft of the steps.
+    pub(crate) fn new(
+        steps: Vec<Step>,
+        draft: &Transition,
+        caller: &Caller,
+        patches: &PatchManager,
+    ) -> Self {
+        let is_legacy = !draft.before.rules().has_atomic_changes();
+        let entries =
+            split::into_entries(steps, draft, caller, patches.backend.domain(), is_legacy);
+        Self { entries, is_legacy }
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.entries.len()
+    }
+
+    /// Whether the state machine checks it as a whole. Otherwise it needs a dry run first.
+    pub(crate) fn is_one_change(&self) -> bool {
+        self.len() == 1 && !self.is_legacy
+    }
+}
+
+impl PatchManager {
+    /// Executes a command that patches or creates one item.
+    pub(super) async fn execute(
+        &self,
+        caller: &Caller,
+        text: AuditText,
+        command: Command,
+    ) -> Result<(), ServiceError> {
+        let request = Request::audited(caller, text, command);
+        let is_legacy = !self.backend.local_for(caller).rules().has_atomic_changes();
+
+        // A draft and a job put their commands into log entries themselves.
+        if caller.is_drafting() || caller.recorder.is_some() && !is_legacy {
+            return self.backend.execute(request).await;
+        }
+
+        let part = self.backend.part(request);
+        if is_legacy {
+            return self.execute_whole(caller, part).await;
+        }
+
+        let change = Change {
+            requests: vec![part],
+            allows_lockout: true,
+        };
+        let executed = self.backend.execute(Request::change(caller, change)).await;
+        executed.map_err(|error| refused_part(error).1)
+    }
+
+    /// Executes the entries in their order, and returns the states before the first and after the last. Those are
+    /// `None` if this node has not seen the entry being applied.
+    pub(crate) async fn execute_entries(
+        &self,
+        caller: &Caller,
+        entries: Entries,
+        allows_lockout: bool,
+    ) -> Result<Option<Transition>, Stopped> {
+        let (count, is_legacy) = (entries.len(), entries.is_legacy);
+        let before = self.backend.local_for(caller);
+        let mut transition = None;
+
+        for (applied, steps) in entries.entries.into_iter().enumerate() {
+            // A retry computes the earlier entries anew, so only the last one is recorded under the key.
+            let caller = Caller {
+                idempotency_key: caller.idempotency_key.filter(|_| applied + 1 == count),
+                ..caller.clone()
+            };
+            let (items, mut requests): (Vec<_>, Vec<_>) =
+                steps.into_iter().map(|step| (step.item, step.part)).unzip();
+
+            let executed = match requests.pop_if(|_| is_legacy) {
+                Some(part) => self.execute_whole(&caller, part).await.map(|()| None),
+                None => {
+                    let change = Change {
+                        requests,
+                        allows_lockout,
+                    };
+                    self.backend.execute_change(&caller, change).await
+                }
+            };
+            transition = executed.map_err(|error| {
+                let (position, error) = refused_part(error);
+                let item = position
+                    .or(is_legacy.then_some(0))
+                    .and_then(|position| items.get(position).copied());
+                Stopped {
+                    error,
+                    item,
+                    applied,
+                }
+            })?;
+        }
+
+        if count == 1 && !is_legacy {
+            return Ok(transition);
+        }
+        let after: Arc<State> = self.backend.local_for(caller);
+        Ok(Some(Transition { before, after }))
+    }
+}
+
+/// The position of the command that a change was refused for, and that command's own error.
+pub(crate) fn refused_part(error: ServiceError) -> (Option<usize>, ServiceError) {
+    let (position, refusal) = match error {
+        ServiceError::Refused(Refusal::InChange((position, refusal))) => {
+            (Some(position as usize), *refusal)
+        }
+        ServiceError::Refused(refusal) => (None, refusal),
+        error => return (None, error),
+    };
+
+    match refusal {
+        // A patch creates a group only on the condition that there is none.
+        Refusal::GroupExists(_) => (position, Refusal::PreconditionFailed.into()),
+        refusal => (position, refusal.into()),
+    }
+}

@@ -1,0 +1,205 @@
+//! Applies an [atomic change](crate::atomic).
+//!
+//! Permissions and preconditions are checked in the state before the change, so the order of its commands can neither
+//! lock the caller out nor give them more rights. What cannot be undone by a later command waits for the last one:
+//! the removal of occupants, and the end of a former administrator's logins and keys.
+
+use std::collections::BTreeSet;
+
+use hearth_base::jid::BareJid;
+
+use super::{Transaction, required_lookups};
+use crate::atomic::{self, AdminAccess, Change};
+use crate::audit::NewEntry;
+use crate::jobs::Request;
+use crate::{
+    Applied, CollectionId, Command, Credential, Effect, Lookup, ReadSet, Refusal, Reply, State,
+    Step,
+};
+
+impl Transaction {
+    /// Whether the entry is an atomic change, which needs [`Self::apply_change`] before any step.
+    pub fn has_change(&self) -> bool {
+        matches!(self.command, Some(Command::Atomic(_)))
+    }
+
+    /// Applies the entry's atomic change to the whole state, which must have the appends of all earlier entries. Returns the
+    /// collections that may have changed.
+    pub fn apply_change(&mut self, state: &mut State) -> BTreeSet<CollectionId> {
+        let Some(Command::Atomic(atomic::Command::Apply(change))) = self
+            .command
+            .take_if(|one| matches!(one, Command::Atomic(_)))
+        else {
+            return BTreeSet::new();
+        };
+
+        self.lookups.clear();
+        let own_audit_entry = self.appends.audit.take();
+        let mut run = Run {
+            state: state.clone(),
+            changed: BTreeSet::new(),
+            transaction: self,
+        };
+
+        if let Err(refusal) = run.apply(change, state) {
+            self.applied = Applied::from(Ok(Reply::Done));
+            self.appends.discard();
+            self.set_outcome(Err(refusal));
+            return BTreeSet::new();
+        }
+
+        let Run {
+            state: after,
+            changed,
+            ..
+        } = run;
+        *state = after;
+        self.applied.outcome = Ok(Reply::Done);
+        self.appends.audit = own_audit_entry;
+        changed
+    }
+}
+
+/// A change that is being applied to a copy of the state.
+struct Run<'t> {
+    transaction: &'t mut Transaction,
+    state: State,
+    changed: BTreeSet<CollectionId>,
+}
+
+impl Run<'_> {
+    fn apply(&mut self, change: Change, before: &State) -> Result<(), Refusal> {
+        let whole = Request {
+            command: Change::default().into(),
+            audit: None,
+            precondition: self.transaction.precondition.take(),
+        };
+        self.check_allowed(&whole, before)?;
+
+        self.state.rooms.defer_occupants();
+
+        for (position, request) in (0..).zip(change.requests) {
+            // The previous command's entry is written here, so that the last one includes the notes of the reconciliation.
+            self.append();
+
+            let allowed = self.check_allowed(&request, before);
+            self.execute(request.command, request.audit, allowed)
+                .map_err(|refusal| Refusal::InChange((position, Box::new(refusal))))?;
+        }
+
+        self.reconcile(before);
+        self.append();
+
+        let Transaction { authority, cx, .. } = &*self.transaction;
+        let access = |state| AdminAccess::of(state, authority, &cx.domain);
+        match change.allows_lockout {
+            true => Ok(()),
+            false => access(before)
+                .lockout(access(&self.state))
+                .map_or(Ok(()), |lockout| Err(Refusal::AdminLockout(lockout))),
+        }
+    }
+
+    fn check_allowed(&mut self, request: &Request, before: &State) -> Result<(), Refusal> {
+        let transaction = &mut *self.transaction;
+        let precondition = request.precondition.as_deref();
+
+        let mut lookups = required_lookups(
+            &request.command,
+            &transaction.authority,
+            precondition,
+            &transaction.cx,
+        );
+        lookups.extend(Credential::lookup(&transaction.authority));
+        let reads = transaction.read(before, lookups);
+
+        transaction.check_allowed(&request.command, precondition, &reads)
+    }
+
+    fn execute(
+        &mut self,
+        command: Command,
+        audit: Option<NewEntry>,
+        allowed: Result<(), Refusal>,
+    ) -> Result<(), Refusal> {
+        if !atomic::can_contain(&command) {
+            return Err(Refusal::NotAtomic);
+        }
+
+        let lookups = command.lookups(&self.transaction.cx);
+        let reads = self.transaction.read(&self.state, lookups);
+        let step = match allowed {
+            Ok(()) => Step::execute(command, reads),
+            Err(refusal) => Step::refuse(command, reads, refusal),
+        };
+
+        self.transaction.appends.audit = audit;
+        self.transaction.defers_admin_changes = true;
+        self.perform(step);
+        self.finish_steps();
+        self.transaction.defers_admin_changes = false;
+
+        std::mem::replace(&mut self.transaction.applied.outcome, Ok(Reply::Done)).map(drop)
+    }
+
+    /// Applies the final affiliations to the occupants, and the final list of administrators to their logins and keys.
+    fn reconcile(&mut self, before: &State) {
+        let output = self.state.rooms.reconcile_occupants();
+        self.transaction.collect(output);
+
+        if std::mem::take(&mut self.transaction.has_admin_changes) {
+            let domain = &self.transaction.cx.domain;
+            let admins = |state: &State| Vec::<BareJid>::from_iter(state.properties.admins(domain));
+            let effect = Effect::AdminsChanged {
+                before: admins(before),
+                after: admins(&self.state),
+            };
+            self.transaction.queue_effect(effect);
+        }
+        self.finish_steps();
+    }
+
+    /// Writes the audit entry and the feed entry of the last command.
+    fn append(&mut self) {
+        if let Some(entry) = self.transaction.appends.take_audit_entry() {
+            self.perform(Step::follow(
+                CollectionId::Audit,
+                Effect::Audited(Box::new(entry)),
+            ));
+        }
+        if let Some(changes) = self.transaction.appends.take_changes() {
+            self.perform(Step::follow(
+                CollectionId::Changes,
+                Effect::Touched(Box::new(changes)),
+            ));
+        }
+    }
+
+    fn finish_steps(&mut self) {
+        while let Some(step) = self.transaction.next_step() {
+            self.perform(step);
+        }
+    }
+
+    fn perform(&mut self, step: Step) {
+        self.changed.extend(step.changes());
+        let report = self.state.perform(&self.transaction.cx, step);
+        self.transaction.record(report);
+    }
+}
+
+impl Transaction {
+    /// Resolves lookups, with their follow-ups, in one state.
+    fn read(&mut self, state: &State, lookups: Vec<Lookup>) -> ReadSet {
+        self.lookups = lookups;
+        self.lookups.sort_unstable();
+        self.lookups.dedup();
+
+        while let Some(step) = self.resolve_lookups() {
+            if let Ok(report) = state.resolve(&self.cx, step) {
+                self.record(report);
+            }
+        }
+        std::mem::take(&mut self.read_set)
+    }
+}

@@ -1,0 +1,180 @@
+//! Changes single settings and affiliations of a room, at a cost that does not depend on its size.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::definition::set_subject;
+use super::entity::UserOrGroup;
+use super::event::Cause;
+use super::room::{Address, Room, check_affiliations};
+use super::settings::{AllowPm, Password, Role, Settings};
+use super::{Rooms, invite};
+use crate::affiliations::{Affiliate, Affiliation};
+use crate::diff::difference;
+use crate::{Context, Lookup, Output, ReadSet, Refusal};
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Patch {
+    pub address: Address,
+    pub settings: SettingsPatch,
+    /// `None` keeps the subject.
+    pub subject: Option<Option<Box<str>>>,
+    /// An affiliate without an affiliation loses the one that it has.
+    pub affiliations: Vec<(Affiliate, Option<Affiliation>)>,
+    /// Whether to invite the users who get a new affiliation.
+    pub invite: bool,
+}
+
+macro_rules! settings_patch {
+    ($($field:ident: $Type:ty,)*) => {
+        /// New values for some [`Settings`].
+        #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+        pub struct SettingsPatch {
+            $(pub $field: Option<$Type>,)*
+        }
+
+        impl SettingsPatch {
+            pub fn applied_to(&self, old: &Settings) -> Settings {
+                Settings { $($field: self.$field.as_ref().unwrap_or(&old.$field).clone(),)* }
+            }
+        }
+
+        impl From<Settings> for SettingsPatch {
+            fn from(all: Settings) -> Self {
+                Self { $($field: Some(all.$field),)* }
+            }
+        }
+    };
+}
+
+settings_patch! {
+    natural_name: Option<Box<str>>,
+    description: Option<Box<str>>,
+    password: Option<Password>,
+    max_users: u32,
+    persistent: bool,
+    public: bool,
+    registration_enabled: bool,
+    can_anyone_discover_jid: bool,
+    can_occupants_change_subject: bool,
+    can_occupants_invite: bool,
+    can_change_nickname: bool,
+    log_enabled: bool,
+    login_restricted_to_nickname: bool,
+    members_only: bool,
+    moderated: bool,
+    broadcast: Vec<Role>,
+    allow_pm: AllowPm,
+}
+
+impl Patch {
+    pub(super) fn lookups(&self) -> Vec<Lookup> {
+        let groups = self
+            .affiliations
+            .iter()
+            .filter_map(|(affiliate, _)| match affiliate {
+                Affiliate::Group(name) => Some(Lookup::Group(name.clone())),
+                Affiliate::User(_) => None,
+            });
+        let service = Lookup::HasService(self.address.service.clone());
+        groups.chain([service]).collect()
+    }
+
+    /// Whether it has anything besides affiliations.
+    pub fn configures(&self) -> bool {
+        self.subject.is_some() || self.settings != SettingsPatch::default()
+    }
+}
+
+impl Rooms {
+    pub(super) fn patch(
+        &mut self,
+        cx: &Context,
+        reads: &ReadSet,
+        patch: Patch,
+    ) -> Result<Output, Refusal> {
+        let address = &patch.address;
+        let mut room = self.find(reads, address)?;
+        let changed = self.patch_affiliations(cx, reads, &mut room, &patch)?;
+
+        let settings = patch.settings.applied_to(&room.settings);
+        let mut output = Output {
+            changes: difference(
+                cx.rules(),
+                &room.settings.audit_values(),
+                &settings.audit_values(),
+            ),
+            ..Output::default()
+        };
+        room.settings = Arc::new(settings);
+        room.is_locked &= !patch.configures();
+
+        for affiliation in [Affiliation::Admin, Affiliation::Owner, Affiliation::Member] {
+            let has_it =
+                |one: &&Affiliate| patch.invite && room.affiliations.of(one) == Some(affiliation);
+            let invited = Vec::from_iter(changed.iter().filter(has_it));
+            if !invited.is_empty() {
+                output.append(invite::new_affiliates(
+                    cx,
+                    address,
+                    &room,
+                    reads,
+                    affiliation,
+                    invited,
+                )?);
+            }
+        }
+
+        let subject = patch
+            .subject
+            .and_then(|new| set_subject(cx, &mut room, new, None));
+        room.modified = self.modification_time(cx, address, &room);
+
+        self.commit(
+            address,
+            room,
+            changed,
+            Vec::from_iter(subject),
+            &Cause::default(),
+            &mut output,
+        );
+        Ok(output)
+    }
+
+    /// Returns those whose affiliation has changed.
+    fn patch_affiliations(
+        &self,
+        cx: &Context,
+        reads: &ReadSet,
+        room: &mut Room,
+        patch: &Patch,
+    ) -> Result<Vec<Affiliate>, Refusal> {
+        let owners = room.affiliations.owners();
+        room.affiliations.follow_rules(cx);
+
+        let mut changed = Vec::new();
+        for (affiliate, new) in &patch.affiliations {
+            // A misspelt removal is refused too, because it would leave the access in place.
+            let is_listed = room.affiliations.of(affiliate).is_some();
+            if let Affiliate::Group(name) = affiliate
+                && (new.is_some() || !is_listed)
+            {
+                UserOrGroup::Group(name.clone()).affiliate(
+                    reads,
+                    new.unwrap_or(Affiliation::Outcast),
+                    self,
+                )?;
+            }
+
+            let is_change = match new {
+                Some(new) => room.affiliations.grant(affiliate.clone(), *new),
+                None => room.affiliations.revoke(affiliate).is_some(),
+            };
+            changed.extend(is_change.then(|| affiliate.clone()));
+        }
+
+        check_affiliations(room, owners)?;
+        Ok(changed)
+    }
+}
