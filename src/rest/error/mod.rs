@@ -6,8 +6,9 @@ mod service;
 use std::borrow::Cow;
 
 pub use catalog::ErrorKind;
-use serde_json::{Map, Value};
 pub(crate) use service::Reword;
+
+use crate::bodies::manifest::ItemProblems;
 
 pub type Result<T> = std::result::Result<T, ApiError>;
 
@@ -18,8 +19,8 @@ pub struct ApiError {
     /// What the error is about. `None` leaves the member out.
     pub resource: Option<String>,
     pub headers: Vec<(&'static str, String)>,
-    /// Further members of the body, which is then in JSON. Boxed, because every result has room for an error.
-    pub fields: Option<Box<Map<String, Value>>>,
+    /// The invalid items of a manifest. The body is then in JSON. Boxed, because every result has room for an error.
+    pub items: Option<Box<ItemProblems>>,
 }
 
 impl ErrorKind {
@@ -39,7 +40,7 @@ impl ErrorKind {
             message: message.into(),
             resource: Some(resource.as_ref().to_owned()),
             headers: Vec::new(),
-            fields: None,
+            items: None,
         }
     }
 }
@@ -58,14 +59,6 @@ impl ApiError {
     #[must_use]
     pub(crate) fn header(mut self, name: &'static str, value: String) -> Self {
         self.headers.push((name, value));
-        self
-    }
-
-    #[must_use]
-    pub(crate) fn with_field(mut self, name: &str, value: Value) -> Self {
-        self.fields
-            .get_or_insert_default()
-            .insert(name.to_owned(), value);
         self
     }
 

@@ -8,7 +8,7 @@ use hearth_service::manifest::{
 use serde_json::json;
 
 use super::prelude::*;
-use crate::bodies::manifest::ItemProblem;
+use crate::bodies::manifest::{ItemProblem, ItemProblems};
 use crate::server::permission::check_scope;
 
 impl Segment for Kind {
@@ -66,8 +66,7 @@ async fn read(call: &Call, Path(kind): Path<Kind>) -> Result<StreamedJson<Manife
 ///
 /// Applies all items or none, and returns what has changed, including the consequences for other items. Each changed item
 /// gets its usual audit entry and events. The caller needs the read scope of each kind in the body, and the permission to
-/// write the items that differ. An error has the further field `errors`, with the `kind`, `name`, `path`, `exception` and
-/// `message` of up to 100 invalid items.
+/// write the items that differ. An error lists the invalid items in `errors`.
 ///
 /// ```json
 /// {"groups": {"Dev": {"members": {"mira": null}}, "Ops": {"members": {"mira": "member"}}, "Old": null}}
@@ -76,7 +75,7 @@ async fn read(call: &Call, Path(kind): Path<Kind>) -> Result<StreamedJson<Manife
 /// # Errors
 /// - `AdminLockout`: repeat the request with `confirmLockout=true` if that is intended.
 /// - `PreconditionFailed`: somebody created one of the items, or changed the rules, at the same time.
-#[endpoint(POST "/hearth/v1/manifest", MANIFEST, strict, large_body)]
+#[endpoint(POST "/hearth/v1/manifest", MANIFEST, strict, large_body, item_errors)]
 async fn apply(
     call: &Call,
     Query(pruning): Query<Pruning>,
@@ -97,7 +96,7 @@ async fn apply(
 ///
 /// Returns what `POST /manifest` would, but needs only the read scope of each kind in the body. A secret can be
 /// `{"env": "NAME"}` if the caller does not have its value.
-#[endpoint(POST "/hearth/v1/manifest/diff", MANIFEST, strict, large_body, read_only)]
+#[endpoint(POST "/hearth/v1/manifest/diff", MANIFEST, strict, large_body, item_errors, read_only)]
 async fn diff(
     call: &Call,
     Query(pruning): Query<Pruning>,
@@ -166,10 +165,14 @@ fn api_error(error: ManifestError) -> ApiError {
             );
             let error = kind.with(message, &first.item.name);
 
-            let problems = Vec::from_iter(problems.into_iter().map(|(_, problem)| problem));
-            error
-                .with_field("errors", json!(problems))
-                .with_field("errorCount", count.into())
+            let items = ItemProblems {
+                errors: problems.into_iter().map(|(_, problem)| problem).collect(),
+                error_count: count,
+            };
+            ApiError {
+                items: Some(Box::new(items)),
+                ..error
+            }
         }
     }
 }

@@ -7,8 +7,9 @@ use crate::bodies::JsonType;
 use crate::bodies::changes::ChangesLostError;
 use crate::bodies::import::ImportLine;
 use crate::bodies::jobs::JobLineFields;
+use crate::bodies::manifest::ManifestFailure;
 use crate::entities::{self, Entity, ErrorBody};
-use crate::routes::{RequestKind, ResponseKind};
+use crate::routes::{Endpoint, RequestKind, ResponseKind};
 
 /// Names the schema of each line or event in a stream, for which OpenAPI 3.0 has no keyword.
 const ITEM_SCHEMA: &str = "x-itemSchema";
@@ -68,10 +69,16 @@ pub(crate) fn success(schemas: &Schemas, gives: ResponseKind) -> Option<Value> {
     })
 }
 
-pub(crate) fn error(schemas: &Schemas, gives: ResponseKind, status: u16) -> Value {
-    match (gives, status) {
+pub(crate) fn error(schemas: &Schemas, endpoint: &Endpoint, status: u16) -> Value {
+    match (endpoint.gives, status) {
         (ResponseKind::Feed { .. }, 410) => {
             json_only(schemas.response(JsonType::of::<ChangesLostError>()))
+        }
+        (_, 400..500) if endpoint.has_item_errors => {
+            let mut content = entity(ErrorBody::NAME);
+            content["application/json"]["schema"] =
+                schemas.response(JsonType::of::<ManifestFailure>());
+            content
         }
         _ => entity(ErrorBody::NAME),
     }

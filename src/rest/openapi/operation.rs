@@ -110,7 +110,7 @@ fn responses(context: &Context, endpoint: &Endpoint) -> Map<String, Value> {
                 description.extend([": ", kind.meaning()]);
             }
         }
-        let content = content::error(&context.schemas, endpoint.gives, status);
+        let content = content::error(&context.schemas, endpoint, status);
         add(status, description.trim_end(), Some(content));
     }
     responses

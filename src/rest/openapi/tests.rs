@@ -173,8 +173,11 @@ fn errors_are_described_with_their_body() {
         for (status, response) in operation["responses"].as_object().unwrap() {
             let error = response["content"]["application/json"]["schema"]["$ref"]
                 == "#/components/schemas/ErrorBody";
-            // The 410 of the change feed has more fields, and a schema of its own.
-            let is_expected = status.starts_with(['4', '5']) && status != "410";
+            // The 410 of the change feed and the refusal of a manifest have more fields, and schemas of their own.
+            let refuses_manifest =
+                method == "post" && path.contains("/manifest") && status.starts_with('4');
+            let is_expected =
+                status.starts_with(['4', '5']) && status != "410" && !refuses_manifest;
             assert_eq!(error, is_expected, "{method} {path} {status}");
         }
     }

@@ -43,6 +43,7 @@ impl Endpoint {
             key: None,
             is_merge_patch: false,
             has_large_body: false,
+            has_item_errors: false,
             is_read_only: false,
             has_duplicate_keys: false,
             version: None,
@@ -75,6 +76,12 @@ impl Endpoint {
     /// For a JSON body that may be as large as that of a bulk request.
     pub(crate) const fn large_body(mut self) -> Self {
         self.has_large_body = true;
+        self
+    }
+
+    /// Its errors can list the invalid items of a manifest.
+    pub(crate) const fn item_errors(mut self) -> Self {
+        self.has_item_errors = true;
         self
     }
 

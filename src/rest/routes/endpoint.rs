@@ -117,6 +117,8 @@ pub struct Endpoint {
     pub is_merge_patch: bool,
     /// Whether the bulk size limit applies to its JSON body.
     pub(crate) has_large_body: bool,
+    /// Whether an error can list the invalid items of a manifest.
+    pub(crate) has_item_errors: bool,
     /// Whether it changes nothing, although its method is not `GET`.
     pub(crate) is_read_only: bool,
     pub(crate) has_duplicate_keys: bool,

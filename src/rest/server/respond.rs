@@ -10,6 +10,7 @@ use futures_util::StreamExt;
 use hearth_service::backup::Download;
 
 use super::conditions::Tagged;
+use crate::bodies::manifest::ManifestFailure;
 use crate::entities::{ErrorBody, encode};
 use crate::error::ApiError;
 use crate::request::Response;
@@ -156,12 +157,13 @@ pub(crate) fn error_response(error: &ApiError, info: &RequestInfo) -> HttpRespon
         response.insert_header((*name, value.as_str()));
     }
 
-    if let Some(fields) = &error.fields {
-        let mut body = serde_json::json!({ "exception": body.exception, "message": body.message, "resource": body.resource });
-        fields
-            .iter()
-            .for_each(|(name, value)| body[name] = value.clone());
-        return response.json(body);
+    if error.items.is_some() {
+        return response.json(ManifestFailure {
+            exception: error.kind.exception(),
+            message: &error.message,
+            resource: error.resource.as_deref(),
+            items: error.items.as_deref(),
+        });
     }
     response
         .content_type(format.content_type())

@@ -10,7 +10,7 @@ use hearth_state::atomic::AdminLockout;
 use hearth_state::communication_rules::Rule;
 use hearth_state::rooms::{Address, Room};
 use hearth_state::services::label;
-use schemars::JsonSchema;
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -75,11 +75,20 @@ pub struct FieldChange {
     /// The field, and the key if it is an entry of an object.
     pub path: Vec<String>,
     /// Null if it was absent.
+    #[schemars(schema_with = "any_value")]
     pub old: Value,
     /// Null if it is removed.
+    #[schemars(schema_with = "any_value")]
     pub new: Value,
     /// Whether it is a secret. `old` and `new` then have `true` in place of a value.
     pub secret: bool,
+}
+
+fn any_value(_: &mut SchemaGenerator) -> Schema {
+    let text = json_schema!({ "type": "string", "nullable": true });
+    let list = json_schema!({ "type": "array", "items": { "type": "string" } });
+    let object = json_schema!({ "type": "object", "additionalProperties": true });
+    json_schema!({ "anyOf": [text, { "type": "boolean" }, { "type": "integer", "format": "int64" }, list, object] })
 }
 
 /// A warning about one item.

@@ -116,14 +116,16 @@ proptest! {
             let applied = state.apply(index, proposal.clone().into());
             let (after, reported) = (items(&state), touched(&applied));
             for touch in difference(&before, &after) {
-                prop_assert!(reported.contains(&touch), "{touch:?} is missing after {:?}: {reported:?}", proposal.command);
+                // An atomic change can update an item by deleting it and creating it again.
+                let creation = ItemChange { change_kind: ChangeKind::Created, ..touch.clone() };
+                let is_recreated = touch.change_kind == ChangeKind::Updated && reported.contains(&creation);
+                prop_assert!(reported.contains(&touch) || is_recreated, "{touch:?} is missing after {:?}: {reported:?}", proposal.command);
             }
             // The feed may report changes that clients cannot see, such as a locked account or an
             // item that changed and changed back.
+            let mut replayed = BTreeMap::new();
             for touch in reported {
-                let item = (touch.kind, touch.name.clone());
-                let exists = (before.contains_key(&item), after.contains_key(&item));
-                let expected = match touch.change_kind {
+                let (existed, exists) = match touch.change_kind {
                     ChangeKind::Invalidated => continue,
                     // Every account has a roster, which shared groups can change.
                     ChangeKind::Updated if touch.kind == Kind::Rosters && state.users.contains(&touch.name) => continue,
@@ -131,7 +133,14 @@ proptest! {
                     ChangeKind::Updated => (true, true),
                     ChangeKind::Deleted => (true, false),
                 };
-                prop_assert_eq!(exists, expected, "{:?} after {:?}", touch, proposal.command);
+
+                // Each command of an atomic change reports its own changes, so an item can have several.
+                let item = (touch.kind, touch.name.clone());
+                let previous = replayed.insert(item.clone(), exists);
+                prop_assert_eq!(previous.unwrap_or(before.contains_key(&item)), existed, "{:?} after {:?}", touch, proposal.command);
+            }
+            for (item, exists) in replayed {
+                prop_assert_eq!(after.contains_key(&item), exists, "{:?} after {:?}", item, proposal.command);
             }
             before = after;
         }

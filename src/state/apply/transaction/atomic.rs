@@ -74,7 +74,11 @@ impl Run<'_> {
             audit: None,
             precondition: self.transaction.precondition.take(),
         };
-        self.check_allowed(&whole, before)?;
+        // A false precondition gives way to any other refusal (RFC 9110 §13.2.1).
+        let precondition = match self.check_allowed(&whole, before) {
+            result @ (Ok(()) | Err(Refusal::PreconditionFailed)) => result,
+            Err(refusal) => return Err(refusal),
+        };
 
         self.state.rooms.defer_occupants();
 
@@ -92,12 +96,13 @@ impl Run<'_> {
 
         let Transaction { authority, cx, .. } = &*self.transaction;
         let access = |state| AdminAccess::of(state, authority, &cx.domain);
-        match change.allows_lockout {
-            true => Ok(()),
-            false => access(before)
-                .lockout(access(&self.state))
-                .map_or(Ok(()), |lockout| Err(Refusal::AdminLockout(lockout))),
+        if !change.allows_lockout
+            && let Some(lockout) = access(before).lockout(access(&self.state))
+        {
+            return Err(Refusal::AdminLockout(lockout));
         }
+
+        precondition
     }
 
     fn check_allowed(&mut self, request: &Request, before: &State) -> Result<(), Refusal> {

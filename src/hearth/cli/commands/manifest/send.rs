@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
-use hearth_rest::bodies::manifest::ItemProblem;
+use hearth_rest::bodies::manifest::{ItemProblem, ItemProblems};
 use hearth_rest::error::ErrorKind;
 use hearth_service::manifest::ChangeReport;
-use serde::Deserialize;
 use ureq::http::header;
 
 use super::body::Body;
@@ -20,13 +19,6 @@ const ATTEMPTS_PER_ADDRESS: usize = 30;
 const ATTEMPTS_WHILE_LIMITED: usize = 10;
 /// Pruning can take long however small the manifest is.
 const EXTRA_TIME: Duration = Duration::from_secs(120);
-
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Problems {
-    errors: Vec<ItemProblem>,
-    error_count: usize,
-}
 
 pub(super) fn send(
     client: &Client,
@@ -75,7 +67,7 @@ fn send_once(client: &Client, request: &ApiRequest, body: &Body) -> Result<Chang
     }
 
     let text = response.text()?;
-    if let Ok(Problems {
+    if let Ok(ItemProblems {
         errors,
         error_count,
     }) = serde_json::from_str(&text)
