@@ -67,7 +67,7 @@ NOT_RUN = {
     "hearth (log|recover)": ("needs a node that a log entry crashes", "clients/operations/test_crash_loop.py"),
 }
 # The programs that an example may start. `pass` is the stand-in below.
-PROGRAMS = {"hearth", "curl", "cut", "grep", "sort", "xargs", "export", "test", "pass"}
+PROGRAMS = {"hearth", "curl", "cut", "echo", "grep", "sort", "xargs", "export", "test", "pass"}
 PRELUDE = """
 pass() { echo password-from-pass; }
 curl() { command curl --fail "$@"; }

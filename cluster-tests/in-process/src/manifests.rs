@@ -278,6 +278,70 @@ fn a_lockout_needs_a_confirmation_and_a_released_endpoint_warns_of_it() {
 }
 
 #[test]
+fn settings_that_shut_the_caller_out_of_the_api_need_a_confirmation() {
+    let node = company("");
+
+    for (key, value) in [
+        ("plugin.restapi.allowedIPs", "192.0.2.1"),
+        ("plugin.restapi.enabled", "false"),
+    ] {
+        let manifest = json!({"properties": {key: value}});
+        assert_eq!(
+            node.api().post("/manifest/diff", manifest.clone()).ok()["lockout"],
+            "caller"
+        );
+        node.api().post("/manifest", manifest).fails(LOCKOUT);
+    }
+}
+
+#[test]
+fn likely_mistakes_get_a_warning() {
+    let node = company("");
+
+    for (manifest, expected) in [
+        (json!({"rooms": {"deal": null}}), r#"did you mean "deals"?"#),
+        (
+            json!({"properties": {"admin.authorizedJIDs": format!("{},{}", jid("admin"), jid("anne"))}}),
+            "there is no account for anne",
+        ),
+        (
+            json!({"properties": {ADMIN_GROUP: "Admns"}}),
+            r#"there is no group "Admns""#,
+        ),
+        (
+            json!({"properties": {"plugin.restapi.httpAuth": "basic"}}),
+            "other credentials",
+        ),
+        (
+            json!({"domain": "staging.example", "groups": {"Sales": {"members": {jid("bob"): "member"}}}}),
+            "but is this cluster",
+        ),
+    ] {
+        let report = node.api().post("/manifest/diff", manifest).ok();
+        let warnings = report["warnings"].items();
+        assert!(
+            warnings.len() == 1 && warnings[0]["message"].str().contains(expected),
+            "{report}"
+        );
+    }
+}
+
+#[test]
+fn a_manifest_that_contradicts_itself_is_refused() {
+    let node = company("");
+
+    let affiliations = json!({jid("ann"): "outcast", "ann@staging.example": "member"});
+    let collision =
+        json!({"domain": "staging.example", "rooms": {"deals": {"affiliations": affiliations}}});
+    node.api().post("/manifest", collision).with_status(400);
+
+    let without_owner =
+        json!({"rooms": {"fresh": {"affiliations": {"admin": null, "ann": "member"}}}});
+    node.api().post("/manifest", without_owner).with_status(409);
+    node.api().get("/rooms/fresh").with_status(404);
+}
+
+#[test]
 fn the_console_asks_before_a_lockout() {
     let node = company("");
     let mut console = node.browser();

@@ -181,8 +181,7 @@ impl AuthManager {
 
     /// Whether this address is on the API's allowlist.
     pub fn allows_address(&self, state: &State, address: IpAddr) -> bool {
-        let allowed = API_ALLOWED_IPS.get(state).as_str();
-        AddressList::parse(allowed).allows(address)
+        is_allowed_address(state, address)
     }
 
     /// Whether the API is enabled. Any value other than `true` disables it.
@@ -220,4 +219,9 @@ impl AuthManager {
             && caller.token_expires.is_none_or(|expires| now < expires)
             && caller.authenticated.as_deref().is_none_or(is_unchanged)
     }
+}
+
+pub(crate) fn is_allowed_address(state: &State, address: IpAddr) -> bool {
+    let allowed = API_ALLOWED_IPS.get(state).as_str();
+    AddressList::parse(allowed).allows(address)
 }

@@ -26,8 +26,7 @@ pub(super) struct Translation {
     own: Domain,
     state: Arc<State>,
     declared_services: BTreeSet<Domain>,
-    /// The texts that contain the other domain and were left as they are.
-    untranslated: RefCell<BTreeSet<String>>,
+    warnings: RefCell<BTreeSet<String>>,
 }
 
 impl Translation {
@@ -54,7 +53,7 @@ impl Translation {
             from,
             own: own.clone(),
             state: Arc::clone(state),
-            untranslated: RefCell::default(),
+            warnings: RefCell::default(),
         })
     }
 
@@ -72,6 +71,12 @@ impl Translation {
         if domain == *from {
             return format!("{prefix}{}", self.own);
         }
+        if domain == self.own {
+            self.warn(format!(
+                "{domain} is another server for {from}, but is this cluster"
+            ));
+            return text.to_owned();
+        }
 
         // This cluster's domain can be below the other one.
         let label = domain
@@ -83,7 +88,7 @@ impl Translation {
         match domain_of(label, &self.own).filter(|local| self.is_local(local)) {
             Some(local) => format!("{prefix}{local}"),
             None => {
-                self.untranslated.borrow_mut().insert(domain.to_string());
+                self.warn(format!("{domain} is not translated to {}", self.own));
                 text.to_owned()
             }
         }
@@ -110,12 +115,26 @@ impl Translation {
         }
     }
 
-    /// Translates the keys of an object of users.
-    pub(super) fn users(&self, object: Option<&mut Value>) {
-        if let (Some(Value::Object(entries)), Some(_)) = (object, &self.from) {
-            let old = std::mem::take(entries).into_iter();
-            entries.extend(old.map(|(key, value)| (self.name_or_address(&key), value)));
+    /// Translates the keys of the field that is an object of users.
+    pub(super) fn users(&self, field: &str, fields: &mut Value) -> Result<(), Invalid> {
+        let (Some(Value::Object(entries)), Some(_)) = (fields.get_mut(field), &self.from) else {
+            return Ok(());
+        };
+
+        for (key, value) in std::mem::take(entries) {
+            let translated = self.name_or_address(&key);
+            if entries
+                .get(&translated)
+                .is_some_and(|other| *other != value)
+            {
+                let problem = format!(
+                    "becomes {translated} in this cluster, like another entry with a different value"
+                );
+                return Err(Invalid::field([field, &key], problem));
+            }
+            entries.insert(translated, value);
         }
+        Ok(())
     }
 
     pub(super) fn property(&self, key: &str, value: String) -> String {
@@ -131,9 +150,10 @@ impl Translation {
             return self.address(&value);
         }
         if key != ADMINS && !JID_LISTS.contains(&key) {
-            self.untranslated
-                .borrow_mut()
-                .insert(format!("{from} in the value"));
+            self.warn(format!(
+                "{from} in the value is not translated to {}",
+                self.own
+            ));
             return value;
         }
 
@@ -144,14 +164,13 @@ impl Translation {
         Vec::from_iter(value.split(',').map(entry)).join(",")
     }
 
-    /// Warnings about what was left as it is since the last call.
+    fn warn(&self, finding: String) {
+        let warning = finding + "; check that it is right for this cluster";
+        self.warnings.borrow_mut().insert(warning);
+    }
+
+    /// The warnings since the last call, about what was left as it is.
     pub(super) fn take_warnings(&self) -> impl Iterator<Item = String> {
-        let texts = self.untranslated.take().into_iter();
-        texts.map(|text| {
-            format!(
-                "{text} is not translated to {}; check that it is right for this cluster",
-                self.own
-            )
-        })
+        self.warnings.take().into_iter()
     }
 }

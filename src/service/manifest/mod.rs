@@ -22,7 +22,8 @@ use std::sync::Arc;
 
 use futures_util::FutureExt;
 use hearth_actors::Transition;
-use hearth_state::atomic::AdminAccess;
+use hearth_base::scopes::Scope;
+use hearth_state::atomic::{AdminAccess, AdminLockout};
 use hearth_state::{Refusal, RequestId, State};
 use tokio::sync::Semaphore;
 
@@ -34,17 +35,21 @@ pub use self::items::{
 };
 pub use self::kind::Kind;
 pub use self::report::{ChangeAction, ChangeReport, FieldChange, ItemChange, ItemWarning, Lockout};
+use crate::auth::credentials::is_allowed_address;
 use crate::federation::FederationManager;
 use crate::groups::GroupManager;
 use crate::patch::PatchManager;
 use crate::patch::change::{Entries, Stopped, refused_part};
+use crate::properties::API_ENABLED;
 use crate::property_manager::PropertyManager;
 use crate::rooms::RoomManager;
 use crate::shared_bookmarks::SharedBookmarkManager;
 use crate::{Backend, Caller, ServiceError, blocking};
 
-/// A large manifest takes seconds of CPU time, and memory for a copy of all that it changes.
-static THREADS: Semaphore = Semaphore::const_new(2);
+/// A large manifest takes seconds of CPU time, and memory for a copy of all that it changes. Changes have a thread of
+/// their own, so that no reader can delay them.
+static CHANGE_THREAD: Semaphore = Semaphore::const_new(1);
+static REVIEW_THREAD: Semaphore = Semaphore::const_new(1);
 
 /// What to do with a manifest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,6 +66,21 @@ pub struct Options {
     pub mode: Mode,
     /// Whether what the manifest omits is deleted.
     pub prune: bool,
+}
+
+impl Options {
+    fn is_real(self, caller: &Caller) -> bool {
+        self.mode != Mode::Diff && !caller.is_dry_run()
+    }
+
+    fn allows_lockout(self) -> bool {
+        !matches!(
+            self.mode,
+            Mode::Apply {
+                allows_lockout: false
+            }
+        )
+    }
 }
 
 pub struct ManifestManager {
@@ -130,22 +150,29 @@ impl ManifestManager {
             None => {}
         }
 
+        let may_write = manifest.kinds().any(|kind| {
+            caller.has_scope(Scope {
+                writes: true,
+                ..kind.scope()
+            })
+        });
+        let thread = match may_write && options.is_real(caller) {
+            true => &CHANGE_THREAD,
+            false => &REVIEW_THREAD,
+        };
+
         let prepare = move |this: &Self, caller: &Caller| {
             let prepared = this
                 .prepare(caller, state, &manifest, options)
                 .now_or_never();
             prepared.unwrap_or_else(|| Err(ServiceError::internal("a dry run has waited").into()))
         };
-        let mut prepared = self.on_thread(caller, prepare).await??;
+        let mut prepared = self.on_thread(thread, caller, prepare).await??;
 
         let mut actual = None;
         if let Some(entries) = prepared.entries.take() {
             // The parts of a split change were checked for a lockout together.
-            let allows_lockout = !entries.is_one_change()
-                || options.mode
-                    == Mode::Apply {
-                        allows_lockout: true,
-                    };
+            let allows_lockout = !entries.is_one_change() || options.allows_lockout();
             let executed = self
                 .patches
                 .execute_entries(caller, entries, allows_lockout)
@@ -154,15 +181,16 @@ impl ManifestManager {
         }
 
         let report = move |this: &Self, caller: &Caller| this.report(caller, prepared, actual);
-        Ok(self.on_thread(caller, report).await?)
+        Ok(self.on_thread(thread, caller, report).await?)
     }
 
     async fn on_thread<T: Send + 'static>(
         self: &Arc<Self>,
+        thread: &'static Semaphore,
         caller: &Caller,
         work: impl FnOnce(&Self, &Caller) -> T + Send + 'static,
     ) -> Result<T, ServiceError> {
-        let permit = THREADS.acquire().await.map_err(ServiceError::internal)?;
+        let permit = thread.acquire().await.map_err(ServiceError::internal)?;
         let (this, caller) = (Arc::clone(self), caller.clone());
         blocking::run(permit, move || work(&this, &caller)).await
     }
@@ -179,16 +207,18 @@ impl ManifestManager {
         let is_empty = steps.is_empty();
         let entries = Entries::new(steps, &draft.states, caller, &self.patches);
 
-        let is_real = options.mode != Mode::Diff && !caller.is_dry_run();
+        let is_real = options.is_real(caller);
         let mut prepared = Prepared {
             expected: draft.states.clone(),
             parts: entries.len(),
             entries: None,
             draft,
         };
-        if !(is_real && entries.is_one_change()) {
+
+        // The state machine checks one entry itself, but does not know the caller's address.
+        if !(is_real && entries.is_one_change()) || shuts_out(caller, &prepared.expected) {
             prepared.expected = self
-                .rehearse(caller, &prepared, entries.clone(), options.mode)
+                .rehearse(caller, &prepared, entries.clone(), options)
                 .await?;
         }
 
@@ -204,10 +234,10 @@ impl ManifestManager {
         caller: &Caller,
         prepared: &Prepared,
         entries: Entries,
-        mode: Mode,
+        options: Options,
     ) -> Result<Transition, ManifestError> {
         let before = &prepared.draft.states.before;
-        let rehearsing = match mode {
+        let rehearsing = match options.mode {
             Mode::Diff => caller.previewing(before),
             Mode::Apply { .. } => Caller {
                 idempotency_key: None,
@@ -235,26 +265,19 @@ impl ManifestManager {
             after: self.backend.local_for(&rehearsing),
         };
         match self.lockout(caller, &states) {
-            Some(lockout)
-                if mode
-                    == (Mode::Apply {
-                        allows_lockout: false,
-                    }) =>
-            {
+            Some(lockout) if !options.allows_lockout() => {
                 Err(ServiceError::from(Refusal::AdminLockout(lockout)).into())
             }
             _ => Ok(states),
         }
     }
 
-    fn lockout(
-        &self,
-        caller: &Caller,
-        states: &Transition,
-    ) -> Option<hearth_state::atomic::AdminLockout> {
+    fn lockout(&self, caller: &Caller, states: &Transition) -> Option<AdminLockout> {
         let access =
             |state: &State| AdminAccess::of(state, &caller.authority, self.backend.domain());
-        access(&states.before).lockout(access(&states.after))
+        let by_role = access(&states.before).lockout(access(&states.after));
+
+        by_role.or(shuts_out(caller, states).then_some(AdminLockout::OwnRole))
     }
 
     /// `actual` has the states around the real change, if there was one and this node has seen it.
@@ -280,4 +303,10 @@ impl ManifestManager {
         report.lockout = self.lockout(caller, states).map(Into::into);
         report
     }
+}
+
+/// Whether the API's settings no longer admit the caller. They do not apply to the local socket.
+fn shuts_out(caller: &Caller, Transition { before, after }: &Transition) -> bool {
+    let admits = |state| API_ENABLED.get(state) && is_allowed_address(state, caller.address);
+    caller.authenticated.is_some() && admits(before) && !admits(after)
 }

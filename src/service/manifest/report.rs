@@ -8,6 +8,7 @@ use hearth_base::jid::Domain;
 use hearth_state::State;
 use hearth_state::atomic::AdminLockout;
 use hearth_state::communication_rules::Rule;
+use hearth_state::properties::ADMIN_GROUP;
 use hearth_state::rooms::{Address, Room};
 use hearth_state::services::label;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -40,7 +41,7 @@ pub struct ChangeReport {
     pub atomic: bool,
     /// Who loses their administrative access; null if nobody does.
     pub lockout: Option<Lockout>,
-    /// Whether a request with the same `Idempotency-Key` was applied before. Its changes are not listed again.
+    /// Whether a request with the same `Idempotency-Key` was applied before. The other fields then say nothing about it.
     pub replayed: bool,
 }
 
@@ -414,7 +415,8 @@ fn property_change(key: &str, before: &State, after: &State) -> ItemChange {
         },
     });
 
-    if new.is_none() && !is_secret {
+    // The API lists Openfire's default for the administrators' group, but it has no effect.
+    if new.is_none() && !is_secret && key != ADMIN_GROUP {
         change.default = displayed_value(after, key, true);
     }
     change

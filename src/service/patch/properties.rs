@@ -33,6 +33,9 @@ impl PatchManager {
             });
             value.is_none() || value.as_deref() != shown
         });
+        if patch.is_empty() {
+            return Ok(());
+        }
         if patch.len() > MAX_EDITS {
             return Err(Invalid::Request(format!(
                 "a patch can change at most {MAX_EDITS} properties"

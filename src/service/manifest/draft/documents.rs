@@ -3,15 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use hearth_base::scopes::Area;
 use hearth_state::federation::{Policy, Rule};
 use hearth_state::services::{domain_of, label};
 use hearth_state::{Item, Precondition, State};
 use serde_json::{Value, json};
 
-use super::{Declared, Drafter, Secrecy};
+use super::{Declared, Drafter, MAX_ERRORS, Secrecy};
 use crate::federation::policy_name;
-use crate::groups::truncated_list;
 use crate::manifest::{FederationDocument, ItemRef, Kind, ServiceDocument, room_name};
 use crate::patch::{
     BookmarkDocument, Document, GroupDocument, Patch, RoomDocument, differences, parse_user_key,
@@ -19,6 +17,7 @@ use crate::patch::{
 };
 use crate::rooms::NamedRoom;
 use crate::shared_bookmarks::parse_room;
+use crate::suggestion::did_you_mean;
 use crate::{Caller, Condition, Invalid, ServiceError};
 
 const SHARED_WITH: &str = "sharedWithGroups";
@@ -65,8 +64,9 @@ impl Drafter<'_> {
         mut fields: Value,
         old: &D,
     ) -> Result<(Value, D), Invalid> {
-        self.translation
-            .users(D::USERS.and_then(|field| fields.get_mut(field)));
+        if let Some(field) = D::USERS {
+            self.translation.users(field, &mut fields)?;
+        }
 
         let mut patch = Patch::<D>::parse(fields, self.manager.backend.domain())?;
         if self.options.prune {
@@ -170,6 +170,10 @@ impl Drafter<'_> {
             keep_owners(&mut fields, &json!(old));
         }
 
+        // A new room can get a default owner whom the manifest removes.
+        let mut affiliations = fields["affiliations"].as_object().into_iter().flatten();
+        self.needs_recheck |= stored.is_none() && affiliations.any(|(_, value)| value.is_null());
+
         let (mut changes, _) = self.changes(item, fields, &old)?;
         if changes.get("persistent").is_some() {
             return Err(Invalid::field(
@@ -246,7 +250,6 @@ impl Drafter<'_> {
             .await
     }
 
-    /// A member need not have an account, but whoever gets the name next also gets the access.
     fn warn_of_unknown_users<D: Document>(
         &mut self,
         item: &Declared,
@@ -259,17 +262,7 @@ impl Drafter<'_> {
             .filter(|(_, value)| !value.is_null());
         let names = added.filter_map(|(key, _)| parse_user_key(key, own).ok()?.local_user(own));
 
-        let unknown = Vec::from_iter(
-            names
-                .filter(|name| !state.users.contains(name))
-                .map(|name| name.to_string()),
-        );
-        if !unknown.is_empty() && self.caller.has_scope(Area::Users.read()) {
-            self.warn(
-                &item.source,
-                format!("there is no account for {}", truncated_list(&unknown)),
-            );
-        }
+        self.warn_of_missing_accounts(&item.source, state, names);
     }
 
     /// Deletes the items that are declared as `null`, and when pruning those that the manifest omits.
@@ -279,11 +272,16 @@ impl Drafter<'_> {
         };
         let mut omitted = self.stored_names(kind);
 
-        let mut deletions = Vec::new();
+        let (mut deletions, mut absent) = (Vec::new(), Vec::new());
         for item in declared {
-            if omitted.remove(&item.name) && item.is_deletion() {
-                deletions.push((item.source.clone(), item.name.clone()));
+            match (omitted.remove(&item.name), item.is_deletion()) {
+                (true, true) => deletions.push((item.source.clone(), item.name.clone())),
+                (false, true) => absent.push(item),
+                (_, false) => {}
             }
+        }
+        for item in absent.into_iter().take(MAX_ERRORS) {
+            self.warn_of_idle_deletion(item, &omitted);
         }
 
         let state = self.state();
@@ -311,7 +309,27 @@ impl Drafter<'_> {
 
             let deleted = self.delete(kind, &name).await;
             self.finish(&source, &name, deleted);
-            self.has_deletions = true;
+            self.needs_recheck = true;
+        }
+    }
+
+    /// A deletion has to be repeatable, so one that finds nothing is no error, even if it looks like a mistake.
+    fn warn_of_idle_deletion(&mut self, item: &Declared, omitted: &BTreeSet<String>) {
+        let state = self.state();
+        let is_temporary_room = item.source.kind == Kind::Rooms
+            && parse_room(&item.name, self.manager.backend.domain())
+                .is_ok_and(|address| state.rooms.get(&address.service, &address.room).is_some());
+        if is_temporary_room {
+            let message = "it is a temporary room, which a manifest does not delete";
+            return self.warn(&item.source, message.into());
+        }
+
+        let suggestion = did_you_mean(&item.name, omitted);
+        if !suggestion.is_empty() {
+            self.warn(
+                &item.source,
+                format!("it does not exist, so nothing is deleted{suggestion}"),
+            );
         }
     }
 

@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use hearth_actors::Transition;
+use hearth_base::jid::Localpart;
 use hearth_base::scopes::Area;
 use hearth_state::budget::Cost;
 use hearth_state::services::label;
@@ -23,6 +24,7 @@ use super::domain::Translation;
 use super::items::reads_secrets;
 use super::report::{self, ItemWarning};
 use super::{Kind, ManifestManager, Mode, Options, room_name};
+use crate::groups::truncated_list;
 use crate::patch::change::{Step, Stopped};
 use crate::shared_bookmarks::parse_room;
 use crate::suggestion::did_you_mean;
@@ -105,7 +107,8 @@ pub(super) struct Drafter<'d> {
     steps: Vec<Step>,
     errors: Vec<ItemError>,
     error_count: usize,
-    has_deletions: bool,
+    /// Whether a command can have undone what the manifest declares.
+    needs_recheck: bool,
     /// What the steps take in the log. It bounds the memory of the draft.
     bytes: usize,
     draft: Draft,
@@ -130,7 +133,7 @@ impl<'d> Drafter<'d> {
         }
 
         // A deletion changes the items that refer to it, which the manifest may have declared otherwise.
-        if drafter.has_deletions && drafter.errors.is_empty() {
+        if drafter.needs_recheck && drafter.errors.is_empty() {
             let options = Options {
                 prune: false,
                 ..options
@@ -167,7 +170,7 @@ impl<'d> Drafter<'d> {
             steps: Vec::new(),
             errors: Vec::new(),
             error_count: 0,
-            has_deletions: false,
+            needs_recheck: false,
             bytes: 0,
             draft: Draft {
                 states: Transition {
@@ -393,6 +396,24 @@ impl<'d> Drafter<'d> {
     fn warn(&mut self, item: &ItemRef, message: String) {
         let item = item.clone();
         self.draft.warnings.push(ItemWarning { item, message });
+    }
+
+    /// A name need not have an account, but whoever gets it next also gets the access.
+    fn warn_of_missing_accounts(
+        &mut self,
+        item: &ItemRef,
+        state: &State,
+        names: impl Iterator<Item = Localpart>,
+    ) {
+        let missing = names.filter(|name| !state.users.contains(name));
+        let missing = Vec::from_iter(missing.map(|name| name.to_string()));
+
+        if !missing.is_empty() && self.caller.has_scope(Area::Users.read()) {
+            self.warn(
+                item,
+                format!("there is no account for {}", truncated_list(&missing)),
+            );
+        }
     }
 
     fn take_translation_warnings(&mut self, item: &ItemRef) {

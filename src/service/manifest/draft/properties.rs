@@ -10,7 +10,7 @@ use hearth_state::{State, is_guarded_property};
 use super::{Declared, Drafter, Secrecy};
 use crate::ServiceError;
 use crate::manifest::{ItemError, ItemRef, Kind, is_secret_property};
-use crate::properties::{AUDIT_DAYS, DOMAIN, FEED_DAYS, is_masked, warning};
+use crate::properties::{API_AUTH, AUDIT_DAYS, DOMAIN, FEED_DAYS, is_masked, warning};
 
 /// Without these, a cluster would lose its directory, open up, or delete data that it is meant to keep.
 const NEVER_PRUNED: [&str; 10] = [
@@ -82,6 +82,45 @@ impl Drafter<'_> {
                 .iter()
                 .map(|write| ItemRef::new(Kind::Properties, &write.key));
             self.draft.written.extend(keys);
+        }
+
+        for write in writes.iter().filter(|write| write.value.is_some()) {
+            self.warn_of_access(&state, write);
+        }
+    }
+
+    /// Warns of a value that gives access to somebody who does not exist yet, or takes it from the API's clients.
+    fn warn_of_access(&mut self, before: &State, write: &Write) {
+        let (after, own) = (self.state(), self.manager.backend.domain());
+        let (key, value) = (
+            write.key.as_str(),
+            write.value.as_deref().unwrap_or_default(),
+        );
+
+        if key == ADMINS {
+            let known = BTreeSet::from_iter(before.properties.admins(own));
+            let added = after
+                .properties
+                .admins(own)
+                .filter(|jid| !known.contains(jid));
+            self.warn_of_missing_accounts(
+                &write.source,
+                &after,
+                added.filter_map(|jid| jid.local_user(own)),
+            );
+        } else if key == ADMIN_GROUP {
+            if !value.is_empty()
+                && !after.groups.contains(value)
+                && self.caller.has_scope(Kind::Groups.scope())
+            {
+                self.warn(&write.source, format!("there is no group {value:?}"));
+            }
+        } else if [API_AUTH.key, SHARED_SECRET].contains(&key) {
+            self.warn(
+                &write.source,
+                "clients of the API, including this one, may need other credentials afterwards"
+                    .into(),
+            );
         }
     }
 

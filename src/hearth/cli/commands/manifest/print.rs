@@ -9,7 +9,11 @@ use crate::cli::output::sanitize;
 use crate::cli::{Failure, print_stdout};
 
 pub(super) fn label(kind: Kind, name: &str) -> String {
-    format!("{} {name}", kind.noun()).trim_end().to_owned()
+    match name {
+        "" => kind.noun().to_owned(),
+        name if name != name.trim() => format!("{} {name:?}", kind.noun()),
+        name => format!("{} {name}", kind.noun()),
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

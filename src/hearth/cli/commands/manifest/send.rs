@@ -122,6 +122,7 @@ fn exit_status(problem: &ItemProblem) -> Status {
         ErrorKind::GroupNotFound,
         ErrorKind::ServiceNotFound,
         ErrorKind::RoomNotFound,
+        ErrorKind::UserNotFound,
     ];
 
     match references
