@@ -121,7 +121,8 @@ FIXTURES: dict[str, Fixture] = {
     "/keys/{name}/takeover": Fixture(lambda world: states.key(world) | {"name": "issued"}),
     "GET /keys/self": Fixture(base={"Authorization": "Bearer $key"}),
     "POST /manifest": MANIFEST,
-    "POST /manifest/diff": MANIFEST,
+    # The service that `POST /manifest` creates cannot be deleted.
+    "POST /manifest/diff": dataclasses.replace(MANIFEST, samples=MANIFEST.samples | {"services": [{"planned": {}}]}),
     "GET /messages": Fixture(
         base={"?after": "$messages"}, forms=(STREAM, *beside("?to")), samples={"?after": ["$later_messages"], "?to": ["bob", "ann"]}
     ),

@@ -78,6 +78,7 @@ PATH_VALUES = {
     "name": "portal",
     "node": "notes",
     "owner": "ann",
+    "propertyKey": "xmpp.domain",
     "quota": "messages.bytes",
     "room": "tea",
     "roomName": "tea",
