@@ -12,6 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::Context;
+use crate::changes::diff_maps;
 
 /// How many users and groups can have an affiliation with one room.
 pub(crate) const MAX_AFFILIATES: usize = 20_000;
@@ -163,6 +164,18 @@ impl Affiliations {
         all.filter(|(_, has)| *has == affiliation)
             .map(|(affiliate, _)| affiliate)
             .collect()
+    }
+
+    /// The affiliates whose entries differ in a later version. It skips what the two share.
+    pub fn changed_in<'s>(&'s self, later: &'s Self) -> impl Iterator<Item = &'s Affiliate> {
+        diff_maps(&self.granted, &later.granted).map(|(affiliate, ..)| affiliate)
+    }
+
+    /// The users who stay banned as former members of a group.
+    pub fn presumed_outcasts(&self) -> impl Iterator<Item = &BareJid> {
+        self.presumed_outcasts
+            .iter()
+            .flat_map(|(_, members)| members)
     }
 
     pub(crate) fn affiliates(&self) -> impl Iterator<Item = &Affiliate> {

@@ -17,6 +17,7 @@ use crate::catch_up::groups::record_group_changes;
 use crate::delivery::PushId;
 use crate::delivery::outbox::Outgoing;
 use crate::delivery::stanzas;
+use crate::muc::affiliation_notices;
 use crate::muc::events::RoomEventContext;
 use crate::presence::Transition;
 use crate::server::Server;
@@ -40,6 +41,7 @@ pub fn needs_dispatch(before: &State, after: &State, events: &[(u64, Event)]) ->
     events.iter().any(has_work)
         || link_owner(before) != link_owner(after)
         || before.pubsub.payloads().end != after.pubsub.payloads().end
+        || affiliation_notices::are_due(before, after)
 }
 
 /// Dispatches events until the node stops.
@@ -123,6 +125,8 @@ async fn dispatch_events(server: &Server, before: &State, state: &State, events:
             .notify_servers(before, state, (*index, event));
         server.presence.apply_privacy_lists(states, event);
     }
+
+    affiliation_notices::send(&server.rooms, before, state);
 }
 
 /// Notifies this node's clients of one event. `later` has the remaining events of the batch.

@@ -46,15 +46,15 @@ def site(folder, nodes):
 class ConverseWindow:
     """Converse in a window. Each device has a site of its own, so the browser keeps their data apart."""
 
-    def __init__(self, browser, url):
-        self.browser, self.url = browser, url
+    def __init__(self, browser, url, jid=JANE):
+        self.browser, self.url, self.jid = browser, url, jid
 
     def arrive(self, node, **settings):
         """Logs in from a new window. The keys of the device stay, and the bookmarks come from the server."""
         self.window = self.browser.call("POST", "window/new", type="window")["handle"]
         self.browser.call("POST", "window", handle=self.window)
         self.browser.open(self.url)
-        self.do("logIn", JANE, "secret", websocket(node), settings)
+        self.do("logIn", self.jid, "secret", websocket(node), settings)
         self.has(True, "hasStarted")
         self.has(True, "hasHeard", "omemo")  # so the server knows what it wants to hear
 

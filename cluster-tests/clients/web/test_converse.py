@@ -8,6 +8,7 @@ import pytest
 from harness import npm
 from harness.browser import WebBrowser
 from harness.cluster import start_cluster
+from harness.node import DOMAIN
 from harness.rest import create_user
 from harness.xmpp.client import wait_for_pubsub
 from harness.xmpp.pubsub import PICTURES
@@ -82,3 +83,38 @@ def test_two_devices_share_bookmarks_avatars_and_keys_though_a_node_dies(devices
     laptop.has(["The kettle is on.", "I bring cups."], "decrypted", JANE)
     for device in devices:
         assert device.do("foreign") == []
+
+
+@pytest.mark.slow
+@pytest.mark.needs("chromium", "npm")
+@pytest.mark.parametrize("joins_group", ["before the sender enters", "while the sender is in the room"])
+def test_an_absent_member_of_a_group_decrypts_what_was_said_in_its_room(browser, folder, nodes, joins_group):
+    room, john = f"deals@conference.{DOMAIN}", f"john@{DOMAIN}"
+
+    def add_to_group(name):
+        deals = {"membersOnly": True, "canAnyoneDiscoverJID": True, "logEnabled": True, "groupAffiliations": {"Sales": "member"}}
+        manifest = {"groups": {"Sales": {"members": {name: "member"}}}, "rooms": {"deals": deals}}
+        nodes[2].api("POST", "/manifest", own=True, json=manifest).raise_for_status()
+
+    for name, node in zip(["jane", "john"], nodes):
+        create_user(node, name)
+        wait_for_pubsub(node, name)
+    add_to_group("jane")
+
+    with site(folder, nodes) as one, site(folder, nodes) as other:
+        sender, reader = ConverseWindow(browser, one), ConverseWindow(browser, other, john)
+        for device, node in zip([sender, reader], nodes):
+            device.arrive(node)
+            device.has([[device.do("id")]] * 2, "keys", device.jid)
+
+        if joins_group.startswith("while"):
+            sender.do("join", room, "jane")
+            sender.has([JANE], "members", room)
+        add_to_group("john")
+        sender.do("join", room, "jane")
+        sender.has([JANE, john], "members", room)
+
+        sender.do("encryptTo", room, "The deal is on.")
+        assert not any("The deal is on." in stanza for stanza in sender.do("stanzas"))
+        reader.do("join", room, "john")
+        reader.has(["The deal is on."], "decrypted", room)

@@ -10,6 +10,7 @@
 )]
 
 mod access;
+mod affiliation_lists;
 mod backup_followers;
 mod catch_up;
 mod chat;

@@ -37,7 +37,7 @@ use serde::{Deserialize, Serialize};
 pub(crate) use sharing::SharedGroupLinks;
 pub use sharing::{Sharing, Viewer};
 
-use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
+use super::changes::{ItemChange, Kind, TrackedMap, diff_maps, item_changes};
 use super::diff::Values;
 use super::encoding::{self, DecodeError};
 use super::util::prefix_scan::prefix_scan;
@@ -122,6 +122,11 @@ impl Group {
         let has_role = move |(_, has): &(&BareJid, &Role)| **has == role;
         self.members.iter().filter(has_role).map(|(jid, _)| jid)
     }
+
+    /// The members who are not the same in a later version of the group. It skips what the two share.
+    pub fn changed_in<'s>(&'s self, later: &'s Self) -> impl Iterator<Item = &'s BareJid> {
+        diff_maps(&self.members, &later.members).map(|(jid, ..)| jid)
+    }
 }
 
 /// A group as a client defines it.
@@ -200,6 +205,11 @@ impl Groups {
                 imbl::ordmap::DiffItem::Remove(name, _) => Some(name),
                 _ => None,
             })
+    }
+
+    /// The names of the groups that differ in a later version of the collection. It skips what the two share.
+    pub fn changed_in<'s>(&'s self, later: &'s Self) -> impl Iterator<Item = &'s Arc<str>> {
+        diff_maps(&self.by_name, &later.by_name).map(|(name, ..)| name)
     }
 
     /// A group with its name.

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 
 use super::room::{GroupchatMessage, Occupant};
 use super::settings::{Password, Settings};
-use crate::affiliations::Affiliation;
 
 /// Why an occupant is no longer in a room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,8 +85,8 @@ pub enum RoomEvent {
         before: Arc<Occupant>,
         after: Arc<Occupant>,
     },
-    /// The affiliation of a user who is not in the room changed.
-    AffiliationChanged(BareJid, Option<Affiliation>),
+    /// The own entry of a user who is not in the room changed. Their effective affiliation also depends on their groups.
+    AffiliationChanged(BareJid),
     /// A moderator has removed a message. This is the room's notice, with its number in the archive.
     Moderated {
         message: u64,

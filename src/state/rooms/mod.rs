@@ -63,7 +63,7 @@ pub use settings::{AllowPm, Password, Role, Settings};
 pub(crate) use speaker::default_nick;
 
 use super::affiliations::{Affiliate, Affiliation};
-use super::changes::TrackedMap;
+use super::changes::{TrackedMap, diff_maps};
 use super::cleanups::Slice;
 use super::groups::PresumedMembers;
 use super::pubsub::{Host, Revision};
@@ -254,6 +254,27 @@ impl Rooms {
         rooms.filter_map(|address| {
             let room = self.get(&address.service, &address.room)?;
             Some((address, room.affiliations.of(affiliate)?))
+        })
+    }
+
+    /// The rooms that differ in a later version of the collection, with both of their versions. It skips what the two share.
+    pub fn updated_in<'s>(
+        &'s self,
+        later: &'s Self,
+    ) -> impl Iterator<Item = (Address, [&'s Arc<Room>; 2])> {
+        let services = self
+            .services
+            .iter()
+            .filter_map(|(service, old)| Some((service, old, later.services.get(service)?)));
+
+        services.flat_map(|(service, old, new)| {
+            diff_maps(old, new).filter_map(|(room, old, new)| {
+                let address = Address {
+                    service: service.clone(),
+                    room: room.clone(),
+                };
+                Some((address, [old?, new?]))
+            })
         })
     }
 
@@ -565,9 +586,8 @@ fn non_occupant_events(old: &Room, new: &Room, changed: &[Affiliate]) -> Vec<Roo
     let changed: BTreeSet<&Affiliate> = changed.iter().collect();
     let event = |affiliate: &Affiliate| match affiliate {
         Affiliate::User(user) if !inside.contains(user) => {
-            let affiliation = new.affiliations.of(affiliate);
-            let is_new = affiliation != old.affiliations.of(affiliate);
-            is_new.then(|| RoomEvent::AffiliationChanged(user.clone(), affiliation))
+            let is_new = new.affiliations.of(affiliate) != old.affiliations.of(affiliate);
+            is_new.then(|| RoomEvent::AffiliationChanged(user.clone()))
         }
         _ => None,
     };

@@ -40,6 +40,10 @@ fn users(room: &Room, rank: Affiliation) -> impl Iterator<Item = &BareJid> {
     })
 }
 
+fn is_owned_by_group(room: &Room) -> bool {
+    users(room, Affiliation::Owner).count() < room.affiliations.owners()
+}
+
 /// The affiliation changes in a submitted form. An admin or owner who is no longer listed becomes a
 /// member.
 pub(crate) fn changes(room: &Room, form: Submitted) -> Result<Vec<Change>, StanzaError> {
@@ -52,7 +56,7 @@ pub(crate) fn changes(room: &Room, form: Submitted) -> Result<Vec<Change>, Stanz
     }
     for (name, _, rank) in present {
         let named = form.all(name);
-        if named.is_empty() && *rank == Affiliation::Owner {
+        if named.is_empty() && *rank == Affiliation::Owner && !is_owned_by_group(room) {
             return Err(StanzaCondition::Conflict.into());
         }
         for jid in named {

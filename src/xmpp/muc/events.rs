@@ -6,7 +6,6 @@ use std::sync::Arc;
 use hearth_base::jid::{BareJid, Jid, Resource};
 use hearth_service::Service;
 use hearth_service::rooms::{occupant_id, occupant_id_secret};
-use hearth_state::affiliations::Affiliation;
 use hearth_state::rooms::{
     Address, Cause, GroupchatMessage, HistoryRequest, LeaveReason, Occupant, Room, RoomEvent,
     Settings,
@@ -15,10 +14,9 @@ use hearth_state::{Event, State};
 use hearth_xml::ns;
 use hearth_xml::{Element, StanzaText};
 
+use super::affiliation_notices::notice;
 use super::current;
-use super::occupant::{
-    Presence, actor_and_reason, id_element, is_broadcast, sees_jids, shows_jids, status,
-};
+use super::occupant::{Presence, id_element, is_broadcast, sees_jids, shows_jids, status};
 use crate::catch_up::{Change, OccupantKey, Topic, Update};
 use crate::delivery::outbox::{Item, List, Outgoing};
 use crate::delivery::stanzas::room_message;
@@ -183,9 +181,7 @@ impl Rooms {
                 self.broadcast_to_room(at, message(at.address).with_child(subject));
             }
 
-            RoomEvent::AffiliationChanged(user, affiliation) => {
-                self.broadcast_affiliation(at, user, *affiliation);
-            }
+            RoomEvent::AffiliationChanged(user) => self.broadcast_affiliation(at, user),
             RoomEvent::Configured(before) => {
                 self.broadcast_status_codes(at, &config_change_codes(before, &at.room.settings))
             }
@@ -201,7 +197,7 @@ impl Rooms {
     }
 
     /// Whether the occupant's client is connected to this node, or may be reached through it.
-    fn serves(&self, occupant: &Occupant) -> bool {
+    pub(super) fn serves(&self, occupant: &Occupant) -> bool {
         occupant.node == self.service.own_node() || occupant.is_remote() && self.router.is_gateway
     }
 
@@ -211,7 +207,7 @@ impl Rooms {
             .filter(|one| one.node == self.service.own_node())
     }
 
-    fn push(&self, at: &RoomEventContext, occupant: &Occupant, outgoing: Outgoing) {
+    pub(super) fn push(&self, at: &RoomEventContext, occupant: &Occupant, outgoing: Outgoing) {
         self.push_item(at, occupant, Item::Stanza(outgoing));
     }
 
@@ -247,8 +243,7 @@ impl Rooms {
 
     fn broadcast_status_codes(&self, at: &RoomEventContext, codes: &[u16]) {
         for code in codes {
-            let x = Element::new("x", ns::MUC_USER).with_child(status(*code));
-            self.broadcast_to_room(at, message(at.address).with_child(x));
+            self.broadcast_to_room(at, status_message(at.address, *code));
         }
     }
 
@@ -400,24 +395,9 @@ impl Rooms {
 
     /// Announces an affiliation change of a user who is not in the room to the occupants who may
     /// see real JIDs.
-    fn broadcast_affiliation(
-        &self,
-        at: &RoomEventContext,
-        user: &BareJid,
-        affiliation: Option<Affiliation>,
-    ) {
-        let item = Element::new("item", ns::MUC_USER)
-            .with_attr(
-                "affiliation",
-                affiliation.map_or("none", Affiliation::as_str),
-            )
-            .with_attr("jid", user.to_string())
-            .with_attr("role", "none")
-            .with_children(actor_and_reason(at.cause));
-        let x = Element::new("x", ns::MUC_USER).with_child(item);
-        let message =
-            Element::new("message", ns::CLIENT).with_attr("from", at.address.jid().to_string());
-        let outgoing = Outgoing::from(message.with_child(x));
+    fn broadcast_affiliation(&self, at: &RoomEventContext, user: &BareJid) {
+        let affiliation = hearth_service::rooms::affiliation(at.state, at.room, user);
+        let outgoing = Outgoing::from(notice(at, user, affiliation));
 
         let here = at.room.iter().filter(|one| self.serves(one));
         for occupant in here.filter(|one| sees_jids(at.room, one)) {
@@ -553,6 +533,11 @@ fn message(address: &Address) -> Element {
     Element::new("message", ns::CLIENT)
         .with_attr("type", "groupchat")
         .with_attr("from", address.jid().to_string())
+}
+
+pub(super) fn status_message(address: &Address, code: u16) -> Element {
+    let x = Element::new("x", ns::MUC_USER).with_child(status(code));
+    message(address).with_child(x)
 }
 
 /// The subject is always sent, even if it is empty (§7.2.15).

@@ -3,6 +3,8 @@
 //! Every node has all occupants and messages, in the same order. So each node notifies its own
 //! clients from the log, and no node owns a room.
 
+mod affiliation_lists;
+pub(crate) mod affiliation_notices;
 mod appointments;
 mod approvals;
 mod configuration;

@@ -1,13 +1,14 @@
 //! Listing and changing roles and affiliations (XEP-0045 §8, §9).
 
+use std::collections::HashSet;
+
 use hearth_base::jid::{BareJid, Jid, Resource};
-use hearth_service::rooms;
-use hearth_state::affiliations::{Affiliate, Affiliation};
-use hearth_state::rooms::{Change, ModerationAction, Occupant, Role, Room};
+use hearth_state::affiliations::Affiliation;
+use hearth_state::rooms::{Address, Change, ModerationAction, Occupant, Role};
 use hearth_xml::Element;
 use hearth_xml::ns;
 
-use super::occupant::shows_jids;
+use super::affiliation_lists::Lists;
 use super::{address, nickname};
 use crate::sender::Sender;
 use crate::stanza_error::{StanzaCondition, StanzaError};
@@ -38,21 +39,18 @@ pub(crate) fn list(sender: &Sender, to: &Jid, query: &Element) -> Result<Element
     let room = room.ok_or(StanzaCondition::ItemNotFound)?;
     let requested = query.child("item", ns::MUC_ADMIN);
     let requested = requested.ok_or(StanzaCondition::BadRequest)?;
-    let own = room.occupant(sender.serial);
-    let items: Vec<Element> = match (requested.attr("affiliation"), requested.attr("role")) {
+
+    let items = match (requested.attr("affiliation"), requested.attr("role")) {
         (Some(name), _) => {
             let wanted = affiliation(name)?.ok_or(StanzaCondition::BadRequest)?;
-            let rank = rooms::affiliation(&state, room, &sender.jid.bare);
-            if !may_list(room, rank, own.is_some(), wanted) {
-                return Err(StanzaCondition::Forbidden.into());
-            }
-            let all = room.affiliations.list(wanted).into_iter();
-            all.filter_map(|affiliate| affiliation_item(affiliate, wanted, room))
-                .collect()
+            Lists::new(&state, room, sender).read(wanted, query)?
         }
         (None, Some(name)) => {
             let wanted = role(name)?.ok_or(StanzaCondition::BadRequest)?;
-            if own.is_none_or(|own| own.role != Role::Moderator) {
+            if room
+                .occupant(sender.serial)
+                .is_none_or(|own| own.role != Role::Moderator)
+            {
                 return Err(StanzaCondition::Forbidden.into());
             }
             let all = room.iter().filter(|one| one.role == wanted);
@@ -61,39 +59,6 @@ pub(crate) fn list(sender: &Sender, to: &Jid, query: &Element) -> Result<Element
         (None, None) => return Err(StanzaCondition::BadRequest.into()),
     };
     Ok(Element::new("query", ns::MUC_ADMIN).with_children(items))
-}
-
-/// Anyone who can change a list may read it (§9.2, §9.5, §10.5, §10.8). The lists contain real
-/// JIDs, so other occupants and affiliated users get them only in a non-anonymous room, and never
-/// the ban list.
-fn may_list(room: &Room, own: Option<Affiliation>, is_inside: bool, wanted: Affiliation) -> bool {
-    match own {
-        Some(Affiliation::Owner) => true,
-        Some(Affiliation::Outcast) => false,
-        Some(Affiliation::Admin)
-            if matches!(wanted, Affiliation::Member | Affiliation::Outcast) =>
-        {
-            true
-        }
-        _ => shows_jids(room) && wanted != Affiliation::Outcast && (own.is_some() || is_inside),
-    }
-}
-
-fn affiliation_item(affiliate: &Affiliate, wanted: Affiliation, room: &Room) -> Option<Element> {
-    let Affiliate::User(jid) = affiliate else {
-        return None; // the protocol cannot express group affiliations
-    };
-    let inside = room.iter().find(|one| one.session.bare == *jid);
-    let item = item()
-        .with_attr("affiliation", wanted.as_str())
-        .with_attr("jid", jid.to_string());
-    let nick = room.affiliations.nick(jid);
-    let nick = nick.or(inside.map(|one| &one.nick));
-    let role = inside.map(|one| one.role.as_str());
-    Some(
-        item.with_optional_attr("nick", nick.map(ToString::to_string))
-            .with_optional_attr("role", role),
-    )
 }
 
 fn inside(occupant: &Occupant) -> Element {
@@ -108,21 +73,63 @@ fn inside(occupant: &Occupant) -> Element {
 /// Changes roles and affiliations.
 pub(crate) async fn change(sender: &Sender, to: &Jid, query: &Element) -> Result<(), StanzaError> {
     let address = address(to)?;
-    let items = query.children().filter(|one| one.is("item", ns::MUC_ADMIN));
-    let mut changes = Vec::new();
-    for item in items {
-        changes.push(parse_change(item)?);
-        changes.extend(reservation(item)?);
-    }
-    if changes.is_empty() {
+    let items = Vec::from_iter(query.children().filter(|one| one.is("item", ns::MUC_ADMIN)));
+    if items.is_empty() {
         return Err(StanzaCondition::BadRequest.into());
     }
+
+    let changes = changes(sender, &address, &items)?;
+    if changes.is_empty() {
+        return Ok(());
+    }
+
     let (jid, serial) = (sender.jid.clone(), sender.serial);
     let service = sender.service();
     Ok(service
         .rooms
         .moderate_room(address, jid, serial, changes)
         .await?)
+}
+
+/// What the items of a request change. Some clients send back a whole list, which must not turn what users have through a group
+/// into affiliations of their own.
+fn changes(
+    sender: &Sender,
+    address: &Address,
+    items: &[&Element],
+) -> Result<Vec<Change>, StanzaError> {
+    let state = sender.service().local();
+    let room = state.rooms.get(&address.service, &address.room);
+    let lists = room.map(|room| Lists::new(&state, room, sender));
+    let lists = lists.filter(Lists::is_for_manager);
+
+    let (mut changes, mut changed_jids) = (Vec::new(), HashSet::new());
+    for item in items {
+        let is_restated = lists
+            .as_ref()
+            .is_some_and(|lists| lists.is_restated_by(item));
+        if items.len() > 1 && is_restated && !changed_jids.contains(&item.attr("jid")) {
+            continue;
+        }
+
+        changed_jids.insert(item.attr("jid"));
+        changes.push(parse_change(item)?);
+        changes.extend(reservation(item)?);
+    }
+
+    if let (
+        Some(lists),
+        [
+            Change {
+                action: ModerationAction::Affiliation(user, None),
+                ..
+            },
+        ],
+    ) = (&lists, &changes[..])
+    {
+        lists.check_removable(user)?;
+    }
+    Ok(changes)
 }
 
 /// The nickname reservation in an affiliation item, if any. An empty nickname removes the

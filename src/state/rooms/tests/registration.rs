@@ -125,24 +125,24 @@ fn occupants_are_notified_of_affiliation_changes_of_non_occupants() {
     let mut fixture = open_room(|_| ());
     let changed = |output| {
         let outside = |event| match event {
-            RoomEvent::AffiliationChanged(affiliate, what) => Some((affiliate, what)),
+            RoomEvent::AffiliationChanged(user) => Some(user),
             _ => None,
         };
         let all = events(output).into_iter().filter_map(outside);
         all.collect::<Vec<_>>()
     };
     let unheard = fixture.execute(grant(Member, &["fay"], false)).unwrap();
-    assert_eq!(changed(unheard), [], "the room has no occupants");
+    assert_eq!(changed(unheard), [""; 0], "the room has no occupants");
     fixture.execute(enter("bob", "Bob")).unwrap();
     let heard = fixture.execute(grant(Member, &["bob", "cid", "fay"], false));
-    assert_eq!(changed(heard.unwrap()), [(bare("cid"), Some(Member))]);
+    assert_eq!(changed(heard.unwrap()), [bare("cid")]);
     let heard = fixture.execute(revoke(Member, named("cid"))).unwrap();
-    assert_eq!(changed(heard), [(bare("cid"), None)]);
+    assert_eq!(changed(heard), [bare("cid")]);
     let renamed = fixture.on_effect(Effect::UserRenamed {
         from: local("fay"),
         to: local("flo"),
     });
-    let expected = [(bare("fay"), None), (bare("flo"), Some(Member))];
+    let expected = [bare("fay"), bare("flo")];
     assert_eq!(changed(renamed), expected);
 }
 

@@ -78,6 +78,15 @@ window.device = {
   async say(jid, body) {
     await (await api.chats.open(jid)).sendMessage({ body });
   },
+  async join(jid, nick) {
+    await api.rooms.open(jid, { nick }, true);
+  },
+  members: (jid) => state.chatboxes.get(jid)?.occupants.where({ affiliation: "member" }).map((one) => one.get("jid")).sort(),
+  async encryptTo(jid, body) {
+    const room = await api.rooms.get(jid);
+    room.save({ omemo_active: true });
+    await room.sendMessage({ body });
+  },
   texts: (jid) => state.chatboxes.get(jid)?.messages?.where({ sender: "them" }).map((one) => one.get("body")),
   sid: () => api.connection.get()._proto.sid,
 
