@@ -5,7 +5,8 @@ use crate::source::{self, Source};
 
 const CATALOG: &str = "service/properties/catalog.rs";
 /// Code that defines, displays or converts properties, without acting on them.
-const PRESENTATION: [&str; 5] = [
+const PRESENTATION: [&str; 6] = [
+    "service/manifest/report.rs",
     "service/properties/",
     "service/ldap/presets.rs",
     "service/ldap/draft.rs",
@@ -14,12 +15,13 @@ const PRESENTATION: [&str; 5] = [
 ];
 /// Other code that handles stored values as such: it writes or repairs them, or needs the domain
 /// below the service layer.
-const STORAGE: [&str; 6] = [
+const STORAGE: [&str; 7] = [
     "cluster/history/mod.rs",
     "cluster/local_node.rs",
     "service/property_manager",
     "service/import/",
     "service/manifest/draft/properties.rs",
+    "service/patch/properties.rs",
     "hearth/node/bootstrap/",
 ];
 
