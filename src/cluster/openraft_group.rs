@@ -28,7 +28,7 @@ use super::raft_group::{
     GroupMember, HeartbeatError, MembershipChange, RaftCallError, RaftCandidate, RaftClient,
     RaftMember, RaftStatus, call_error, hang_if_stopped, request_read_index, unnamed,
 };
-use super::read_index::followed_term;
+use super::read_index::{followed_term, is_only_member};
 use super::rpc::batching::CoalescedQuery;
 use super::rpc::client::PeerClient;
 use super::scheduling::Scheduler;
@@ -231,10 +231,9 @@ impl RaftClient for OpenraftGroup {
         }
     }
 
-    /// Concurrent callers share one ReadIndex round. A single voter skips the round, because it has
-    /// applied everything that is committed.
+    /// Concurrent callers share one ReadIndex round.
     async fn confirm_leadership(&self) -> Result<u64, RaftCallError> {
-        if self.node.is_only_voter() {
+        if is_only_member(self.node.raft()) {
             return Ok(self.applied());
         }
         let round = self.read_index_rounds.join(self, Self::heartbeat_round);

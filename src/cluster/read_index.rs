@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use hearth_raft::NodeId;
+use openraft::async_runtime::WatchReceiver;
 use openraft::storage::RaftStateMachine;
 use openraft::vote::{RaftLeaderId, RaftVote};
 use openraft::{LinearizerOption, Raft, RaftState, RaftTypeConfig};
@@ -53,6 +54,15 @@ pub(crate) async fn index_for_follower<C: Types, S: RaftStateMachine<C>>(
         false => confirmed_commit_index(group).await?,
     };
     group.cover_announced(committed).await.ok()
+}
+
+/// Whether the index that this node has applied is a read index. Being the only voter is not enough, because a learner can
+/// apply and acknowledge a write first.
+pub(crate) fn is_only_member<C: Types, S: RaftStateMachine<C>>(raft: &Raft<C, S>) -> bool {
+    let metrics = raft.metrics();
+    let metrics = metrics.borrow_watched();
+    let members = metrics.membership_config.nodes();
+    members.map(|(id, _)| id).eq([raft.node_id()])
 }
 
 fn term_of<C>(state: &RaftState<C>, leader: NodeId) -> Option<u64>

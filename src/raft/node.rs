@@ -167,7 +167,7 @@ impl<R: Replica> RaftNode<R> {
         &self.inner.peer_addresses
     }
 
-    /// Whether there is no other voter. Then this node has applied everything that is committed.
+    /// Whether there is no other voter.
     pub fn is_only_voter(&self) -> bool {
         let me = self.inner.identity.node_id;
         self.inner

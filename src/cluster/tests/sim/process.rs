@@ -37,7 +37,7 @@ use crate::raft_group::{
     HeartbeatError, MembershipChange, RaftCallError, RaftCandidate, RaftClient, RaftMember,
     RaftStatus, call_error, hang_if_stopped,
 };
-use crate::read_index::{followed_term, index_for_follower};
+use crate::read_index::{followed_term, index_for_follower, is_only_member};
 use crate::rpc::batching::CoalescedQuery;
 use crate::scheduling::Scheduler;
 
@@ -221,15 +221,6 @@ impl Process {
         }
     }
 
-    fn is_only_voter(&self) -> bool {
-        self.raft()
-            .server_metrics()
-            .borrow_watched()
-            .membership_config
-            .voter_ids()
-            .eq([self.id])
-    }
-
     /// The index that a single voter must have applied before it serves. A real one waits for
     /// recovery at startup, since its log can hold acknowledged entries beyond the commit index on
     /// its disk.
@@ -349,7 +340,7 @@ impl RaftClient for Process {
     }
 
     async fn confirm_leadership(&self) -> Result<u64, RaftCallError> {
-        if self.is_only_voter() {
+        if is_only_member(self.raft()) {
             return Ok(self.recovered());
         }
         let confirm = |process: Self| Self::heartbeat_round(process.raft().clone());

@@ -247,6 +247,40 @@ async fn any_node_takes_proposals_and_reads_what_was_acknowledged() {
     }
 }
 
+/// The only voter commits alone, so a learner can apply and acknowledge a write before it does.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_write_at_a_learner_is_visible_at_the_only_voter() {
+    let (voter, _voter_dir) = start(&[0]).await.remove(0);
+    let slowly = |_: &_, after: &hearth_state::State, _: &_| {
+        if after.properties.value("key").is_some() {
+            std::thread::sleep(Duration::from_millis(100));
+        }
+        false
+    };
+    let _updates = voter.actors.upgrade().unwrap().subscribe(slowly).await;
+
+    let seed = voter.cluster.group().members()[0].address.clone().unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let config = config(
+        dir.path(),
+        free_address(),
+        &[seed.host_port.parse().unwrap()],
+        0,
+    );
+    let learner = RunningNode::start(config).await;
+    wait_until(|| serves(&learner)).await;
+
+    let proposer = Proposer::new(learner.cluster.group().clone(), learner.views.clone());
+    let reads = Reads::new(voter.cluster.group().clone(), voter.views.clone());
+    for value in ["first", "second", "third"] {
+        proposer.propose(set(value)).await.unwrap().unwrap();
+        assert_eq!(
+            reads.linearizable().await.unwrap().properties.value("key"),
+            Some(value)
+        );
+    }
+}
+
 /// The stored addresses cannot be updated without a leader, and no leader can be elected among
 /// nodes that cannot reach each other.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
