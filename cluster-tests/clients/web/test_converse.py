@@ -116,5 +116,9 @@ def test_an_absent_member_of_a_group_decrypts_what_was_said_in_its_room(browser,
 
         sender.do("encryptTo", room, "The deal is on.")
         assert not any("The deal is on." in stanza for stanza in sender.do("stanzas"))
+
+        # Converse 14 asks the full JID in the archive for a device list, and gets no answer while that client is online.
+        sender.has(["The deal is on."], "decrypted", room)
+        sender.do("logOut")
         reader.do("join", room, "john")
         reader.has(["The deal is on."], "decrypted", room)

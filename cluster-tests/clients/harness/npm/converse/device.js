@@ -46,6 +46,7 @@ window.device = {
     });
     Promise.all(["bookmarksInitialized", "VCardsInitialized", "OMEMOInitialized"].map(api.waitUntil)).then(() => (hasStarted = true));
   },
+  logOut: () => void api.connection.disconnect(),
   hasStarted: () => hasStarted,
   hasHeard: (word) => stanzas.some((text) => text.includes(`${NS.PUBSUB}#event`) && text.includes(word)),
   isConnected: () => Boolean(api.connection.connected()),
