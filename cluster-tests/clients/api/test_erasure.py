@@ -234,7 +234,7 @@ WRITERS = {
 }
 # These hold only names, which the state crate's `name_reuse` test covers, and what administrators have written.
 WITHOUT_USER_TEXT = {"lockouts", "groups", "services", "properties", "nodes", "logins", "keys", "changes", "webhooks", "cleanups", "certificates"}
-WITHOUT_USER_TEXT |= {"communication_rules", "shared_bookmarks", "undeletions", "known_networks"}
+WITHOUT_USER_TEXT |= {"communication_rules", "shared_bookmarks", "undeletions", "known_networks", "atomic"}
 # These need another server: see `test_oidc.py` and `test_federation_rights.py`.
 TESTED_ELSEWHERE = {"identities", "federation"}
 

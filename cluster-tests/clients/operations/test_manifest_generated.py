@@ -128,7 +128,7 @@ def enter_all(clients, state):
 
 @pytest.mark.parametrize(
     ("config", "rounds"),
-    [("", 20), (f"[cluster]\nformat = {RELEASED_FORMAT}\n", 8), pytest.param("", 400, marks=pytest.mark.slow)],
+    [pytest.param("", 20, marks=pytest.mark.smoke), (f"[cluster]\nformat = {RELEASED_FORMAT}\n", 8), pytest.param("", 400, marks=pytest.mark.slow)],
     ids=["atomic", "split", "long"],
 )
 def test_the_diff_is_what_a_run_changes(cleanup, config, rounds):

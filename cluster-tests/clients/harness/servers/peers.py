@@ -270,6 +270,8 @@ class Ejabberd(ThirdParty):
               - {{ip: {self.address}, port: {STARTTLS_PORT}, module: ejabberd_s2s_in}}
             modules:
               mod_blocking: {{}}
+              # It opens the database before the ports. Otherwise the first query does, and a concurrent one fails.
+              mod_bosh: {{ram_db_type: sql}}
               mod_caps: {{}}
               mod_carboncopy: {{}}
               mod_disco: {{}}

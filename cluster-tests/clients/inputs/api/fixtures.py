@@ -46,7 +46,7 @@ MANIFEST = Fixture(
     samples={
         "domain": ["scratch.example"],
         "groups": [{"sample": {}}],
-        "services": [{"conference": {"hidden": True}}, {"sample": {}}],
+        "services": [{"conference": {"hidden": True}}, {"applied": {}}],
         "rooms": [{"sample": {}}],
         "bookmarks": [{"lobby@rooms.partner.example": {"everyone": True}}],
         "federation": [{"sample.example": {"policy": "deny"}}],
