@@ -96,6 +96,10 @@ async fn apply(
 ///
 /// Returns what `POST /manifest` would, but needs only the read scope of each kind in the body. A secret can be
 /// `{"env": "NAME"}` if the caller does not have its value.
+///
+/// ```json
+/// {"rooms": {"board": {"membersOnly": true, "password": {"env": "HEARTH_ROOM_BOARD"}}}}
+/// ```
 #[endpoint(POST "/hearth/v1/manifest/diff", MANIFEST, strict, large_body, item_errors, read_only)]
 async fn diff(
     call: &Call,
