@@ -282,3 +282,11 @@ def test_the_leniency_of_openfires_routes_gets_a_warning(node):
         "room create tea --service=confrence": "this creates the chat service confrence",
     }.items():
         assert f"hearth: warning: {warning}" in run_cli(node, *command.split(), check=True).stderr
+
+
+def test_an_empty_address_does_not_grant_access_from_everywhere(node):
+    create_user(node, "unlimited")
+    result = run_cli(node, "user", "grant", "unlimited", "--administrator", "--address", "")
+
+    assert result.returncode != 0 and "address" in result.stderr
+    assert jid("unlimited") not in node.api("GET", "/properties/admin.authorizedJIDs", own=True).json()["value"]

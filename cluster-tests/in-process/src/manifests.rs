@@ -5,7 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 use cluster_tests::xmpp::PASSWORD;
 use serde_json::{Value, json};
 
-use crate::harness::{Api, Checked, Json, TestNode, jid};
+use crate::harness::{Api, Checked, Element, Json, TestNode, iq, jid};
 
 const ADMIN_GROUP: &str = "provider.group.groupBasedAdminProvider.groupName";
 const LOCKOUT: (u16, &str) = (409, "AdminLockoutException");
@@ -489,4 +489,55 @@ fn a_temporary_room_is_not_taken_over() {
         .post("/manifest", json!({"rooms": {"later": {}}}))
         .with_status(400);
     assert!(error["message"].str().contains("temporary room"));
+}
+
+#[test]
+fn contacts_who_move_to_another_shared_group_never_lose_each_other() {
+    let node = TestNode::start();
+    let (ann, bob) = (node.online(), node.online());
+    let members = |role: Value| json!({&ann.name: role, &bob.name: role});
+    let groups = json!({"Dev": {"shared": true, "members": members("member".into())}, "Ops": {"shared": true}});
+    node.api().post("/manifest", json!({"groups": groups})).ok();
+    ann.ask("get", "", "<query xmlns='jabber:iq:roster'/>");
+
+    let groups = json!({"Dev": {"members": members(Value::Null)}, "Ops": {"members": members("member".into())}});
+    node.api().post("/manifest", json!({"groups": groups})).ok();
+
+    let mut stanzas = Vec::new();
+    while !stanzas
+        .iter()
+        .any(|one: &Element| one.source.contains(">Ops<"))
+    {
+        stanzas.extend(ann.collect(iq().of_type("set")));
+    }
+    stanzas.extend(ann.settle());
+
+    let is_loss = |one: &Element| {
+        one.get("type") == Some("unavailable")
+            || one.attrs_of("item", "subscription").contains(&"remove")
+    };
+    assert!(!stanzas.iter().any(is_loss), "{stanzas:?}");
+}
+
+#[test]
+fn the_loser_of_concurrent_creations_is_told_to_try_again() {
+    let node = TestNode::start();
+    let apply = || node.api().post("/manifest", json!({"rooms": {"new": {}}}));
+
+    let responses = std::thread::scope(|scope| {
+        [(); 4]
+            .map(|()| scope.spawn(apply))
+            .map(|one| one.join().unwrap())
+    });
+    for response in responses
+        .into_iter()
+        .filter(|response| response.status != 200)
+    {
+        assert!(
+            response.with_status(412)["message"]
+                .str()
+                .contains("try again")
+        );
+    }
+    node.api().get("/rooms/new").ok();
 }
