@@ -6,7 +6,7 @@ use hearth_state::Command;
 use hearth_state::properties::{Command as Properties, MAX_EDITS};
 
 use super::PatchManager;
-use crate::properties::{MASK, is_masked};
+use crate::properties::displayed_stored_value;
 use crate::property_manager::edit_text;
 use crate::{Caller, Invalid, ServiceError};
 
@@ -23,15 +23,8 @@ impl PatchManager {
         // A value as it was read is no change. A secret is not compared, because success would confirm it.
         let state = self.backend.read_for(caller).await?;
         patch.retain(|key, value| {
-            let stored = state.properties.value(key);
-            let shown = stored.map(|stored| {
-                if is_masked(&state, key) && !stored.is_empty() {
-                    MASK
-                } else {
-                    stored
-                }
-            });
-            value.is_none() || value.as_deref() != shown
+            let is_stored = state.properties.get(key).is_some();
+            !is_stored || *value != displayed_stored_value(&state, key, true)
         });
         if patch.is_empty() {
             return Ok(());
