@@ -101,6 +101,7 @@ fn later_entries_of_a_batch_see_the_appends_of_earlier_ones() {
             details: None,
             changes: None,
             personal: None,
+            subjects: None,
         }),
         ..arbitrary::command(command)
     };

@@ -133,29 +133,48 @@ impl Affiliations {
         self.covers_domains |= cx.rules().has_domain_affiliations();
     }
 
-    /// The affiliation of a user who is in these groups. That of their domain counts only if they have
-    /// no other.
+    /// The affiliation of a user who is in these groups.
     pub fn effective<'a>(
         &self,
         user: &BareJid,
         groups: impl IntoIterator<Item = &'a Arc<str>>,
     ) -> Option<Affiliation> {
-        let own = self.of(&Affiliate::User(user.clone()));
+        self.deciding(user, groups)
+            .map(|(_, affiliation)| affiliation)
+    }
+
+    /// The entry that decides the affiliation of a user who is in these groups. That of their domain counts only if they
+    /// have no other.
+    pub fn deciding<'a>(
+        &self,
+        user: &BareJid,
+        groups: impl IntoIterator<Item = &'a Arc<str>>,
+    ) -> Option<(Affiliate, Affiliation)> {
+        let entry = |affiliate: Affiliate| self.of(&affiliate).map(|has| (affiliate, has));
+
+        let own = entry(Affiliate::User(user.clone()));
         let theirs = groups
             .into_iter()
-            .filter_map(|group| self.of(&Affiliate::Group(group.to_string())));
+            .filter_map(|group| entry(Affiliate::Group(group.to_string())));
         let presumed = self
             .presumed_outcasts
             .iter()
-            .filter(|(_, members)| members.contains(user));
-        let presumed = presumed
-            .filter_map(|(group, _)| self.of(group).filter(|has| *has == Affiliation::Outcast));
+            .filter(|(_, members)| members.contains(user))
+            .filter_map(|(group, _)| entry(group.clone()))
+            .filter(|(_, has)| *has == Affiliation::Outcast);
 
-        own.into_iter()
+        let strongest = own
+            .into_iter()
             .chain(theirs)
             .chain(presumed)
-            .min()
-            .or_else(|| self.of_domain(user))
+            .min_by_key(|(_, has)| *has);
+        strongest.or_else(|| {
+            let affiliation = self.of_domain(user)?;
+            Some((
+                Affiliate::User(BareJid::new(None, &user.to_domain())),
+                affiliation,
+            ))
+        })
     }
 
     /// The users and groups with this affiliation.

@@ -372,6 +372,8 @@ since! {
     records_follower_errors,
     /// One entry can hold several commands that apply together, and a patch names single fields and entries.
     has_atomic_changes,
+    /// An audit entry names the accounts and rooms that it is about.
+    names_audit_subjects,
 }
 
 #[cfg(test)]

@@ -390,12 +390,13 @@ fn accounts(cx: &Context, command: &Command) -> Vec<Localpart> {
 
 /// The groups that a command names.
 fn groups(command: &Command) -> impl Iterator<Item = &String> {
-    use groups::Command::{Create, Delete, Join, Leave, Patch, SetMemberships, Update};
+    use groups::Command::{Create, Delete, Join, Leave, Patch, Rename, SetMemberships, Update};
     let named = match command {
         Command::Groups(Create { name, .. } | Update { name, .. } | Delete(name)) => {
             std::slice::from_ref(name)
         }
         Command::Groups(Patch(patch)) => std::slice::from_ref(&patch.name),
+        Command::Groups(Rename(names)) => names,
         Command::Groups(
             Join { groups, .. } | SetMemberships { groups, .. } | Leave { groups, .. },
         ) => groups,

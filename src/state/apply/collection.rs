@@ -258,6 +258,8 @@ pub struct Output {
     pub changes: Option<String>,
     /// The parts of `changes` that are personal details.
     pub personal: Vec<Span>,
+    /// The users whose own affiliation with a room has changed. They are subjects of the audit entry.
+    pub reaffiliated: Vec<BareJid>,
     /// [`Collection::perform`] adds the stored items that have changed.
     pub touched: Vec<ItemChange>,
     /// Further commands that are executed in the same entry.
@@ -284,6 +286,7 @@ impl Output {
         vec::append(&mut self.effects, other.effects);
         vec::append(&mut self.events, other.events);
         vec::append(&mut self.table, other.table);
+        vec::append(&mut self.reaffiliated, other.reaffiliated);
     }
 }
 

@@ -95,7 +95,9 @@ fn changes_owned_fields(changes: &Changes, user: &User) -> bool {
 /// The groups that a command names.
 fn groups(command: &Groups) -> Box<dyn Iterator<Item = &String> + '_> {
     match command {
-        Groups::Update { name, .. } | Groups::Delete(name) => Box::new(std::iter::once(name)),
+        Groups::Update { name, .. } | Groups::Delete(name) | Groups::Rename([name, _]) => {
+            Box::new(std::iter::once(name))
+        }
         Groups::Patch(patch) => Box::new(std::iter::once(&patch.name)),
         Groups::Join { groups, .. }
         | Groups::Leave { groups, .. }
@@ -115,6 +117,7 @@ fn group_owner<'f>(command: &Groups, reads: &'f ReadSet) -> Option<&'f str> {
             Groups::Update { definition, .. } => changes_owned_definition(definition, group),
             Groups::Patch(patch) => patch.changes_definition(group),
             Groups::Delete(_) => entry.missing_since.is_none(),
+            Groups::Rename(_) => true,
             Groups::Join { jid, .. } | Groups::SetMemberships { jid, .. } => {
                 group.role(jid).is_none()
             }

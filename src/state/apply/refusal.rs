@@ -265,7 +265,7 @@ pub enum Refusal {
 impl Refusal {
     /// A new room is locked until its owner configures it. The released formats store this text in
     /// place of the room's name, so it never changes.
-    pub(crate) fn room_locked() -> Self {
+    pub fn room_locked() -> Self {
         Self::RoomNotFound("it is not configured yet".into())
     }
 }

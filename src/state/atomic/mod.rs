@@ -39,7 +39,7 @@ impl From<Change> for crate::Command {
 }
 
 /// Whether a change can contain this command. Others can leave work for a later entry, or change the rules of this one.
-pub(crate) fn can_contain(command: &crate::Command) -> bool {
+pub fn can_contain(command: &crate::Command) -> bool {
     use crate::Command::*;
     matches!(
         command,

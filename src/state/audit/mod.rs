@@ -8,6 +8,7 @@
 
 mod personal;
 mod receipt;
+mod subjects;
 
 use std::borrow::Cow;
 use std::ops::Range;
@@ -18,9 +19,11 @@ use hearth_base::jid::Localpart;
 use ring::digest;
 use serde::{Deserialize, Serialize};
 
-use self::personal::{AccountKeys, KeyRecord};
+use self::personal::{AccountKeys, KeyRecord, NewKeys};
 pub use self::personal::{Field, KeyBytes, PersonalDetails, Sealed, Span};
 pub use self::receipt::Receipt;
+pub(crate) use self::subjects::MAX_SUBJECTS;
+pub use self::subjects::{AccountKey, Subject, Subjects};
 use super::encoding::{self, DecodeError};
 use super::tables::KeyRanges;
 use super::undeletions::{Journal, journal};
@@ -32,8 +35,8 @@ use super::{
 /// The longest summary, in characters. A longer one is truncated and ends in `...`.
 pub(crate) const MAX_SUMMARY_CHARS: usize = 250;
 
-/// The most that an encoded [`Entry`] takes besides its texts: numbers, lengths and the hash.
-const MAX_OVERHEAD_BYTES: usize = 80;
+/// The most that a usual [`Entry`] takes besides its texts: numbers, lengths, one subject and the hash.
+const MAX_OVERHEAD_BYTES: usize = 96;
 
 /// An entry as a node proposes it. It is written if the command is executed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,6 +55,9 @@ pub struct NewEntry {
     /// `None` before format 4, and in a stored entry.
     #[serde(with = "Since::<4>")]
     pub personal: Option<PersonalDetails>,
+    /// What the entry is about, besides what its command changes. `None` before format 7, and in a stored entry.
+    #[serde(with = "Since::<7>")]
+    pub subjects: Option<Vec<Subject>>,
 }
 
 impl NewEntry {
@@ -91,6 +97,9 @@ pub struct Entry {
     pub hash: [u8; 32],
     #[serde(with = "Since::<4>")]
     pub sealed: Vec<Sealed>,
+    /// `None` if the entry can only be found by its text.
+    #[serde(with = "Since::<7>")]
+    pub subjects: Option<Subjects>,
 }
 
 impl Entry {
@@ -104,31 +113,34 @@ impl Entry {
 
     /// Whether this entry comes after the one with the hash `previous`, and is unchanged.
     pub fn follows(&self, previous: &[u8; 32]) -> bool {
-        hash(previous, self.id, self.at, &self.text, &self.sealed) == self.hash
+        self.hash_after(previous) == self.hash
     }
-}
 
-/// The hash covers the entry's encoding in format 1, whatever format it is stored in, and then
-/// its encrypted details.
-fn hash(
-    previous: &[u8; 32],
-    id: u64,
-    at: Timestamp,
-    text: &NewEntry,
-    sealed: &[Sealed],
-) -> [u8; 32] {
-    // Without the CPU's SHA extensions, `ring` is about twice as fast as `sha2`.
-    let mut hasher = digest::Context::new(&digest::SHA256);
-    hasher.update(previous);
-    hasher.update(&formats::with_format(OLDEST, || {
-        encoding::record_with_capacity(&(id, at, text), text.capacity())
-    }));
-    if !sealed.is_empty() {
-        hasher.update(&formats::with_format(OLDEST, || encoding::record(&sealed)));
+    /// The hash covers the entry's encoding in format 1, whatever format it is stored in, and then
+    /// its encrypted details and its subjects.
+    fn hash_after(&self, previous: &[u8; 32]) -> [u8; 32] {
+        // Without the CPU's SHA extensions, `ring` is about twice as fast as `sha2`.
+        let mut hasher = digest::Context::new(&digest::SHA256);
+        hasher.update(previous);
+
+        formats::with_format(OLDEST, || {
+            let text = &self.text;
+            hasher.update(&encoding::record_with_capacity(
+                &(self.id, self.at, text),
+                text.capacity(),
+            ));
+            if !self.sealed.is_empty() {
+                hasher.update(&encoding::record(&self.sealed));
+            }
+            if let Some(subjects) = &self.subjects {
+                hasher.update(&encoding::record(subjects));
+            }
+        });
+
+        let mut hash = [0; digest::SHA256_OUTPUT_LEN];
+        hash.copy_from_slice(hasher.finish().as_ref());
+        hash
     }
-    let mut hash = [0; digest::SHA256_OUTPUT_LEN];
-    hash.copy_from_slice(hasher.finish().as_ref());
-    hash
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -210,6 +222,11 @@ impl Audit {
         self.keys.reveal(entry);
     }
 
+    /// `None` if no entry is about this account.
+    pub fn key_of(&self, account: &str) -> Option<AccountKey> {
+        self.keys.get(account)
+    }
+
     /// Number of the newest entry, or 0.
     pub fn last(&self) -> u64 {
         self.last
@@ -289,16 +306,24 @@ impl Audit {
 
         // The hash covers the details in encrypted form, so the chain still verifies after an erasure.
         self.last += 1;
-        let sealed = self.keys.seal((self.last, cx.at), &mut text);
-        self.head = hash(&self.head, self.last, cx.at, &text, &sealed);
+        let mut new_keys = NewKeys::of(self.last, &text);
+        let sealed = self.keys.seal(cx.at, &mut new_keys, &mut text);
+        let subjects = text
+            .subjects
+            .take()
+            .map(|all| self.keys.tag(&mut new_keys, all));
 
-        let entry = Entry {
+        let mut entry = Entry {
             id: self.last,
             at: cx.at,
             text,
-            hash: self.head,
+            hash: [0; 32],
             sealed,
+            subjects,
         };
+        entry.hash = entry.hash_after(&self.head);
+        self.head = entry.hash;
+
         TablePut {
             table: Table::Audit,
             key: entry.id,

@@ -14,7 +14,7 @@ use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey};
 use ring::digest;
 use serde::{Deserialize, Serialize};
 
-use super::{Entry, NewEntry};
+use super::{AccountKey, Entry, NewEntry, Subject, Subjects};
 
 /// What readers get in place of a detail whose key is gone.
 const ERASED: &str = "(erased)";
@@ -67,7 +67,40 @@ pub struct Sealed {
     ciphertext: Vec<u8>,
 }
 
-/// The keys of all accounts that have personal details in the log.
+/// Derives the keys of the accounts that get their first one with a new entry.
+pub(super) struct NewKeys {
+    entry: u64,
+    seed: KeyBytes,
+    count: u32,
+}
+
+impl NewKeys {
+    pub(super) fn of(entry: u64, text: &NewEntry) -> Self {
+        let seed = text
+            .personal
+            .as_ref()
+            .map_or(KeyBytes([0; 16]), |personal| personal.seed);
+        Self {
+            entry,
+            seed,
+            count: 0,
+        }
+    }
+
+    fn next(&mut self) -> (KeyId, KeyBytes) {
+        let id = (self.entry, self.count);
+        self.count += 1;
+
+        let derived = digest::digest(
+            &digest::SHA256,
+            &[&self.seed.0[..], &id.1.to_be_bytes()].concat(),
+        );
+        let secret = derived.as_ref().first_chunk().copied().unwrap_or_default();
+        (id, KeyBytes(secret))
+    }
+}
+
+/// The keys of all accounts that have personal details in the log, or are the subject of an entry.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct AccountKeys {
     secrets: OrdMap<KeyId, KeyBytes>,
@@ -93,8 +126,13 @@ impl NewEntry {
 }
 
 impl AccountKeys {
-    /// Moves the personal details of the new entry `id` out of its text, and encrypts them.
-    pub(super) fn seal(&mut self, (id, at): (u64, Timestamp), text: &mut NewEntry) -> Vec<Sealed> {
+    /// Moves the personal details of a new entry out of its text, and encrypts them.
+    pub(super) fn seal(
+        &mut self,
+        at: Timestamp,
+        new_keys: &mut NewKeys,
+        text: &mut NewEntry,
+    ) -> Vec<Sealed> {
         let Some(mut personal) = text.personal.take() else {
             return Vec::new();
         };
@@ -103,7 +141,6 @@ impl AccountKeys {
             .sort_by_key(|span| (span.field, span.range.start));
 
         let mut sealed = Vec::<Sealed>::new();
-        let mut new_keys = 0;
         for spans in personal.spans.chunk_by(|one, next| one.field == next.field) {
             let Some(whole) = spans.first().and_then(|span| text.field(span.field)) else {
                 continue;
@@ -126,10 +163,10 @@ impl AccountKeys {
                 rest.push_str(before);
                 end = range.end;
 
-                let key = |account| self.key_of(account, id, &mut new_keys, personal.seed);
+                let key = |account| self.key_of(account, new_keys);
                 let keys: Vec<KeyId> = accounts.iter().map(key).collect();
                 let ciphertext = self
-                    .encrypt(detail, &keys, (id, at), sealed.len())
+                    .encrypt(detail, &keys, (new_keys.entry, at), sealed.len())
                     .unwrap_or_default();
                 sealed.push(Sealed {
                     keys,
@@ -222,26 +259,37 @@ impl AccountKeys {
         Some(LessSafeKey::new(key))
     }
 
-    fn key_of(
-        &mut self,
-        account: &Localpart,
-        entry: u64,
-        new_keys: &mut u32,
-        seed: KeyBytes,
-    ) -> KeyId {
+    /// The stored form of the subjects of a new entry.
+    pub(super) fn tag(&mut self, new_keys: &mut NewKeys, subjects: Vec<Subject>) -> Subjects {
+        let mut stored = Subjects::default();
+
+        for subject in subjects {
+            match subject {
+                Subject::Room { address, since } => stored.rooms.push((address, since)),
+                Subject::Account(name) => {
+                    let id = self.key_of(&name, new_keys);
+                    let key = self.secrets.get(&id).copied().map(AccountKey);
+                    stored
+                        .accounts
+                        .extend(key.map(|key| key.tag(new_keys.entry)));
+                }
+            }
+        }
+        stored
+    }
+
+    pub(super) fn get(&self, account: &str) -> Option<AccountKey> {
+        let id = self.by_account.get(account)?;
+        self.secrets.get(id).copied().map(AccountKey)
+    }
+
+    fn key_of(&mut self, account: &Localpart, new_keys: &mut NewKeys) -> KeyId {
         if let Some(id) = self.by_account.get(account) {
             return *id;
         }
 
-        let id = (entry, *new_keys);
-        *new_keys += 1;
-        let derived = digest::digest(
-            &digest::SHA256,
-            &[&seed.0[..], &id.1.to_be_bytes()].concat(),
-        );
-        let secret = derived.as_ref().first_chunk().copied().unwrap_or_default();
-
-        self.secrets.insert(id, KeyBytes(secret));
+        let (id, secret) = new_keys.next();
+        self.secrets.insert(id, secret);
         self.by_account.insert(account.clone(), id);
         id
     }
@@ -339,6 +387,7 @@ mod tests {
                     span(&["ann", "bob"], 26..29),
                 ],
             }),
+            subjects: None,
         };
         let proposal = Proposal {
             id: None,

@@ -73,7 +73,7 @@ impl Filter {
     }
 
     /// Whether any of the owner's sessions allows a stanza; without sessions, the default list.
-    pub(crate) fn any_allows(&self, sessions: &[Arc<Session>], kind: StanzaKind) -> bool {
+    pub fn any_allows(&self, sessions: &[Arc<Session>], kind: StanzaKind) -> bool {
         match sessions {
             [] => self.allows(None, kind),
             _ => sessions.iter().any(|one| self.allows(Some(one), kind)),

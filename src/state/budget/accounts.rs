@@ -76,19 +76,21 @@ pub(super) fn groups(command: &groups::Command, size: usize, state: &State) -> C
     let members =
         |name: &str| Cost::work(PER_MEMBER * state.groups.get(name).map_or(0, |group| group.len()));
     let each = |groups: usize| Cost::work(PER_GROUP * groups);
+    let rename = |from: &str| {
+        let rooms = state.rooms.of(&Affiliate::Group(from.to_owned())).count();
+        // Every room is searched for occupants who are in the group.
+        let search = state.rooms.len() / 10 + state.sessions.len();
+        members(from) * 2 + Cost::work(PER_REFERENCE * rooms + search)
+    };
+
     match command {
         Update { name, .. } => Cost::bulk(size) + members(name),
         Delete(name) => {
             let rooms = state.rooms.of(&Affiliate::Group(name.clone())).count();
             members(name) + Cost::work(PER_REFERENCE * rooms)
         }
-        RenameEntry(rename) => {
-            let affiliate = Affiliate::Group(rename.from.to_string());
-            let rooms = state.rooms.of(&affiliate).count();
-            // Every room is searched for occupants who are in the group.
-            let search = state.rooms.len() / 10 + state.sessions.len();
-            members(&rename.from) * 2 + Cost::work(PER_REFERENCE * rooms + search)
-        }
+        RenameEntry(entry) => rename(&entry.from),
+        Rename([from, _]) => rename(from),
         MarkMissing(names) => each(names.len()) + names.iter().map(|name| members(name)).sum(),
         Join { groups, .. } | Leave { groups, .. } => each(groups.len()),
         SetMemberships { jid, groups } => each(groups.len() + state.groups.of(jid).count()),

@@ -103,6 +103,7 @@ pub fn command() -> BoxedStrategy<Command> {
         (name(), definition()).prop_map(|(name, definition)| Command::Update { name, definition }),
         patch().prop_map(|patch| Command::Patch(Box::new(patch))),
         name().prop_map(Command::Delete),
+        [name(), name()].prop_map(Command::Rename),
         (jid(), groups()).prop_map(|(jid, groups)| Command::Join { jid, groups }),
         (jid(), groups()).prop_map(|(jid, groups)| Command::Leave { jid, groups }),
         (jid(), groups()).prop_map(|(jid, groups)| Command::SetMemberships { jid, groups }),

@@ -112,27 +112,32 @@ impl Groups {
         output
     }
 
-    /// Renames a group. Its membership is unchanged, so no user loses a room affiliation or a
-    /// permission in between.
     pub(super) fn rename_entry(&mut self, rename: GroupRename) -> Result<Output, Refusal> {
         let GroupRename { id, from, to } = rename;
-        let is_bound =
-            |group: &&Arc<Group>| group.entry.as_ref().and_then(|one| one.id) == Some(id);
-        let Some(group) = self
-            .get(&from)
-            .filter(is_bound)
-            .map(|one| Group::clone(one))
-        else {
+        let bound_to = self.get(&from).and_then(|group| group.entry.as_ref()?.id);
+        if bound_to != Some(id) {
+            return Err(Refusal::GroupNotFound(from.to_string()));
+        }
+
+        self.rename(from, to)
+    }
+
+    /// Renames a group. Its membership is unchanged, so no user loses a room affiliation or a
+    /// permission in between.
+    pub(super) fn rename(&mut self, from: Arc<str>, to: Arc<str>) -> Result<Output, Refusal> {
+        let Some(group) = self.get(&from).map(|one| Group::clone(one)) else {
             return Err(Refusal::GroupNotFound(from.to_string()));
         };
         if self.contains(&to) {
             return Err(Refusal::GroupExists(to.to_string()));
         }
+
         let before = self.clone();
         self.set(&from, Group::default());
         self.by_name.remove(&from);
         let members = self.set(&to, group).joined;
         self.replace_audience(&from, Some(&to));
+
         let regrouping = SharedGroupChange::new(before, self, &to, members.clone()).map(Arc::new);
         let mut output = Output::with_effect(Effect::GroupRenamed { from, to, members });
         output.events.extend(regrouping.map(Event::Regrouped));

@@ -183,6 +183,9 @@ pub enum Command {
     RenameEntry(GroupRename),
     #[serde(serialize_with = "Since::<7>::variant")]
     Patch(Box<Patch>),
+    /// Gives a group another name, with everything that refers to it: the old name, and the new one.
+    #[serde(serialize_with = "Since::<7>::variant")]
+    Rename([String; 2]),
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -323,6 +326,7 @@ impl Collection for Groups {
             Command::MarkMissing(names) => Ok(self.mark_missing(cx, &names)),
             Command::RenameEntry(rename) => self.rename_entry(rename),
             Command::Patch(patch) => self.patch(cx.rules(), &patch),
+            Command::Rename([from, to]) => self.rename(from.into(), to.into()),
         }
     }
 

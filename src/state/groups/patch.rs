@@ -5,7 +5,7 @@ use std::sync::Arc;
 use hearth_base::jid::BareJid;
 use serde::{Deserialize, Serialize};
 
-use super::{Group, Groups, MAX_GROUP_SIZE, Role};
+use super::{Group, Groups, MAX_AUDITED_NAMES, MAX_GROUP_SIZE, Role};
 use crate::diff::difference;
 use crate::{FormatRules, Output, Refusal};
 
@@ -69,6 +69,31 @@ impl Patch {
         }
         group
     }
+
+    /// Lines for the audit log, which name the first users with each new role.
+    fn changed_roles(&self, old: &Group) -> impl Iterator<Item = String> {
+        let labels = [
+            (Some(Role::Admin), "now admin"),
+            (Some(Role::Member), "now member"),
+            (None, "removed"),
+        ];
+
+        labels.into_iter().filter_map(move |(new, label)| {
+            let changed = self
+                .members
+                .iter()
+                .filter(|(jid, role)| *role == new && old.role(jid) != new);
+            let users = Vec::from_iter(changed.map(|(jid, _)| jid.as_str()));
+
+            let (named, others) = users.split_at(users.len().min(MAX_AUDITED_NAMES));
+            let named = named.join(", ");
+            match others.len() {
+                _ if users.is_empty() => None,
+                0 => Some(format!("{label}: {named}")),
+                count => Some(format!("{label}: {named} and {count} more")),
+            }
+        })
+    }
 }
 
 impl Groups {
@@ -87,11 +112,10 @@ impl Groups {
             return Err(Refusal::GroupFull(name.to_string()));
         }
 
-        let audit_values = |group: &Group| {
-            let named = patch.members.iter();
-            group.audit_values_of(named.filter_map(|(jid, _)| Some((jid, group.role(jid)?))))
-        };
-        let changes = difference(rules, &audit_values(&old), &audit_values(&group));
+        let settings = |group: &Group| group.audit_values_of(std::iter::empty());
+        let changed = difference(rules, &settings(&old), &settings(&group));
+        let lines = Vec::from_iter(changed.into_iter().chain(patch.changed_roles(&old)));
+        let changes = (!lines.is_empty()).then(|| lines.join("\n"));
         Ok(Output {
             changes,
             ..self.put(&name, group)

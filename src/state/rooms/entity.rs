@@ -35,14 +35,18 @@ impl UserOrGroup {
         }
     }
 
+    /// The user that it names, unless it turns out to be a group.
+    pub fn user(&self) -> Option<&BareJid> {
+        match self {
+            Self::Jid(jid) => Some(&jid.bare),
+            Self::Either(_, user) => user.as_ref(),
+            Self::Group(_) => None,
+        }
+    }
+
     /// For a user, the lookup of their privacy lists as they apply to `sender`.
     pub(super) fn privacy_lookup(&self, sender: &Jid) -> Option<Lookup> {
-        let by = match self {
-            Self::Jid(jid) => &jid.bare,
-            Self::Either(_, Some(user)) => user,
-            Self::Either(_, None) | Self::Group(_) => return None,
-        };
-        Some(Lookup::privacy(by, &sender.bare))
+        Some(Lookup::privacy(self.user()?, &sender.bare))
     }
 
     pub(super) fn resolve(&self, reads: &ReadSet) -> Result<Entity, Refusal> {

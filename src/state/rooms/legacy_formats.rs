@@ -57,6 +57,7 @@ impl Rooms {
                 summary: format!("removed the affiliations of domains from {}, which had no effect before the upgrade", address.jid()),
                 details: Some(lines.join("\n")),
                 changes: None, personal: None,
+ subjects: None,
             })));
         }
         self.commit(

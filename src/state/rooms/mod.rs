@@ -53,13 +53,16 @@ pub use lost_groups::{banned_as, deleted_group_name};
 pub use moderation::{Change, ModerationAction};
 pub use occupants::{BODY_MAX, JoinRequest};
 pub(crate) use occupants::{PRESENCE_MAX, affiliation_of};
-pub use patch::{Patch, SettingsPatch};
+pub use patch::Patch;
 pub use registration::Registration;
 pub(crate) use remote::is_remote_sender;
 pub use remote::{RemoteOccupants, remote_serial};
 pub use room::{Address, GroupchatMessage, Occupant, Room, Subject};
 use serde::{Deserialize, Serialize};
-pub use settings::{AllowPm, Password, Role, Settings};
+pub use settings::{
+    AllowPm, Choice, Password, Role, RoomOrigin, SETTINGS, Setting, SettingKind, Settings,
+    SettingsPatch, Strict, Switch,
+};
 pub(crate) use speaker::default_nick;
 
 use super::affiliations::{Affiliate, Affiliation};
@@ -425,7 +428,17 @@ impl Rooms {
         cause: &Cause,
         output: &mut Output,
     ) {
-        if let Some(old) = self.get(&address.service, &address.room).cloned() {
+        let old = self.get(&address.service, &address.room).cloned();
+        for affiliate in &affiliates {
+            let before = old.as_ref().and_then(|old| old.affiliations.of(affiliate));
+            if let Affiliate::User(jid) = affiliate
+                && before != room.affiliations.of(affiliate)
+            {
+                output.reaffiliated.push(jid.clone());
+            }
+        }
+
+        if let Some(old) = old {
             self.meter.changed(address, (&old, &room), &affiliates);
             if old.settings != room.settings {
                 events.push(RoomEvent::Configured(Arc::clone(&old.settings)));

@@ -8,7 +8,7 @@ use super::definition::set_subject;
 use super::entity::UserOrGroup;
 use super::event::Cause;
 use super::room::{Address, Room, check_affiliations};
-use super::settings::{AllowPm, Password, Role, Settings};
+use super::settings::SettingsPatch;
 use super::{Rooms, invite};
 use crate::affiliations::{Affiliate, Affiliation};
 use crate::diff::difference;
@@ -24,48 +24,6 @@ pub struct Patch {
     pub affiliations: Vec<(Affiliate, Option<Affiliation>)>,
     /// Whether to invite the users who get a new affiliation.
     pub invite: bool,
-}
-
-macro_rules! settings_patch {
-    ($($field:ident: $Type:ty,)*) => {
-        /// New values for some [`Settings`].
-        #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-        pub struct SettingsPatch {
-            $(pub $field: Option<$Type>,)*
-        }
-
-        impl SettingsPatch {
-            pub fn applied_to(&self, old: &Settings) -> Settings {
-                Settings { $($field: self.$field.as_ref().unwrap_or(&old.$field).clone(),)* }
-            }
-        }
-
-        impl From<Settings> for SettingsPatch {
-            fn from(all: Settings) -> Self {
-                Self { $($field: Some(all.$field),)* }
-            }
-        }
-    };
-}
-
-settings_patch! {
-    natural_name: Option<Box<str>>,
-    description: Option<Box<str>>,
-    password: Option<Password>,
-    max_users: u32,
-    persistent: bool,
-    public: bool,
-    registration_enabled: bool,
-    can_anyone_discover_jid: bool,
-    can_occupants_change_subject: bool,
-    can_occupants_invite: bool,
-    can_change_nickname: bool,
-    log_enabled: bool,
-    login_restricted_to_nickname: bool,
-    members_only: bool,
-    moderated: bool,
-    broadcast: Vec<Role>,
-    allow_pm: AllowPm,
 }
 
 impl Patch {

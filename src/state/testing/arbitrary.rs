@@ -47,6 +47,7 @@ pub(crate) fn audit_entry(summary: String) -> NewEntry {
         details: None,
         changes: None,
         personal: None,
+        subjects: None,
     }
 }
 

@@ -78,6 +78,7 @@ impl World {
             details: None,
             changes: None,
             personal: None,
+            subjects: None,
         };
         let index = self.state.index + 1;
         let proposal = Proposal {

@@ -6,7 +6,7 @@
 use crate::affiliations::Affiliation;
 use crate::groups::Group;
 use crate::pubsub::{self, Node};
-use crate::rooms::Settings;
+use crate::rooms::{SETTINGS, Settings, Strict, Switch};
 use crate::rosters::{Contact, Subscription};
 
 use super::Digest;
@@ -15,49 +15,37 @@ use super::Digest;
 pub struct Restriction {
     /// Completes "the room is".
     pub name: &'static str,
-    switch: fn(&mut Settings) -> &mut bool,
-    strict: bool,
+    switch: &'static Switch,
+    is_on: bool,
 }
 
-pub const RESTRICTIONS: [Restriction; 6] = [
-    Restriction::new("members-only", |all| &mut all.members_only, true),
-    Restriction::new("moderated", |all| &mut all.moderated, true),
-    Restriction::new("unlisted", |all| &mut all.public, false),
-    Restriction::new(
-        "semi-anonymous",
-        |all| &mut all.can_anyone_discover_jid,
-        false,
-    ),
-    Restriction::new(
-        "without registration",
-        |all| &mut all.registration_enabled,
-        false,
-    ),
-    Restriction::new(
-        "without invitations by occupants",
-        |all| &mut all.can_occupants_invite,
-        false,
-    ),
-];
-
 impl Restriction {
-    const fn new(name: &'static str, switch: fn(&mut Settings) -> &mut bool, strict: bool) -> Self {
-        Self {
-            name,
-            switch,
-            strict,
-        }
+    pub fn all() -> impl Iterator<Item = Self> {
+        SETTINGS.iter().filter_map(|setting| {
+            let switch = setting.switch()?;
+            let Strict { is_on, name } = switch.strict?;
+            Some(Self {
+                name,
+                switch,
+                is_on,
+            })
+        })
+    }
+
+    fn holds_in(&self, settings: &Settings) -> bool {
+        (self.switch.get)(settings) == self.is_on
     }
 
     /// Returns whether that has changed the settings.
     pub fn impose(&self, settings: &mut Settings) -> bool {
-        std::mem::replace((self.switch)(settings), self.strict) != self.strict
+        let is_change = !self.holds_in(settings);
+        (self.switch.set)(settings, self.is_on);
+        is_change
     }
 
     /// The names of those that a room has.
     pub fn all_of(settings: &Settings) -> Vec<&'static str> {
-        let mut settings = settings.clone();
-        let active = RESTRICTIONS.iter().filter(|one| !one.impose(&mut settings));
+        let active = Self::all().filter(|one| one.holds_in(settings));
         active.map(|one| one.name).collect()
     }
 }

@@ -5,7 +5,8 @@
 //! 3. The caller's permissions and the precondition are checked.
 //! 4. The command is executed.
 //! 5. Other collections react to its effects, and the messages that they offer are delivered.
-//! 6. The audit log and the change feed get their entries, and the outcome is remembered.
+//! 6. The audit entry's subjects are looked up. The audit log and the change feed get their entries, and the outcome is
+//!    remembered.
 //!
 //! For an entry that executes lines of a job, 2 to 6 are repeated for each line. Before format 3,
 //! the feed gets one merged entry for all lines. They are also repeated for each command of an [`atomic`] change.
@@ -25,7 +26,7 @@ use super::appends::Appends;
 use super::offers::Offers;
 use super::{ldap_ownership, quotes};
 use crate::Task;
-use crate::audit::Audit;
+use crate::audit::{Audit, Subject};
 use crate::changes::Changes;
 use crate::jobs::Batch;
 use crate::requests::Requests;
@@ -219,6 +220,7 @@ impl Transaction {
                 .or_else(|| self.execute())
                 .or_else(|| self.follow())
                 .or_else(|| self.deliver_offers())
+                .or_else(|| self.identify_subjects())
                 .or_else(|| self.append_before_line());
             if step.is_some() || !self.begin_line() {
                 return step;
@@ -356,6 +358,14 @@ impl Transaction {
         }
     }
 
+    /// Looks up the accounts and rooms that the audit entry is about.
+    fn identify_subjects(&mut self) -> Option<Step> {
+        self.lookups = self
+            .appends
+            .identify_subjects(&std::mem::take(&mut self.read_set));
+        self.resolve_lookups()
+    }
+
     /// The appends of a job are steps, because their size decides whether another line starts.
     fn append_before_line(&mut self) -> Option<Step> {
         self.batch.as_ref()?;
@@ -403,6 +413,9 @@ impl Transaction {
 
     /// Adds the output of a step to the entry's reply, audit entry, feed changes, effects and events.
     fn collect(&mut self, output: Output) {
+        self.appends
+            .add_subjects(Subject::changed_by(&output, &self.cx.domain));
+
         match output.reply {
             // The delivery of offered messages must not replace the command's own reply.
             Some(Reply::Posted(reply)) if self.offers.count_if_delivering(&reply) => {}

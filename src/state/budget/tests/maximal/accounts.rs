@@ -181,6 +181,7 @@ fn group_builders() -> Vec<Builder> {
                 allows_lockout: false,
             })
         },
+        |_| groups::Command::Rename(["all".into(), "everybody".into()]).into(),
         |_| groups::Command::Delete("all".into()).into(),
         |_| {
             let (id, from, to) = ([0; 16], "synced0".into(), "renamed".into());
