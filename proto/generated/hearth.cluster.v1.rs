@@ -670,6 +670,23 @@ pub struct DiagnosticsResponse {
         ::prost::alloc::string::String,
     >,
 }
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LoginThrottleRequest {
+    #[prost(string, tag = "1")]
+    pub username: ::prost::alloc::string::String,
+    /// The IP address of the user's client, or empty if it is not known.
+    #[prost(string, tag = "2")]
+    pub address: ::prost::alloc::string::String,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LoginThrottleResponse {
+    /// The failed logins with this name in the current window.
+    #[prost(uint32, tag = "1")]
+    pub failures: u32,
+    /// The seconds until the client can log in again; 0 if it is not throttled.
+    #[prost(uint32, tag = "2")]
+    pub retry_after: u32,
+}
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ReadTableRequest {
     #[prost(uint32, tag = "1")]
@@ -1337,6 +1354,31 @@ pub mod cluster_client {
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "ReportExit"));
             self.inner.unary(req, path, codec).await
         }
+        /// Returns what the receiver's login throttle holds against an account. Releases before 0.7 do not implement it.
+        pub async fn login_throttle(
+            &mut self,
+            request: impl tonic::IntoRequest<super::LoginThrottleRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::LoginThrottleResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/LoginThrottle",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "LoginThrottle"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -1484,6 +1526,14 @@ pub mod cluster_server {
             &self,
             request: tonic::Request<super::ExitRequest>,
         ) -> std::result::Result<tonic::Response<super::ExitResponse>, tonic::Status>;
+        /// Returns what the receiver's login throttle holds against an account. Releases before 0.7 do not implement it.
+        async fn login_throttle(
+            &self,
+            request: tonic::Request<super::LoginThrottleRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::LoginThrottleResponse>,
+            tonic::Status,
+        >;
     }
     #[derive(Debug)]
     pub struct ClusterServer<T> {
@@ -2413,6 +2463,51 @@ pub mod cluster_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = ReportExitSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/hearth.cluster.v1.Cluster/LoginThrottle" => {
+                    #[allow(non_camel_case_types)]
+                    struct LoginThrottleSvc<T: Cluster>(pub Arc<T>);
+                    impl<
+                        T: Cluster,
+                    > tonic::server::UnaryService<super::LoginThrottleRequest>
+                    for LoginThrottleSvc<T> {
+                        type Response = super::LoginThrottleResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::LoginThrottleRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Cluster>::login_throttle(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = LoginThrottleSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -40,6 +40,7 @@ use super::liveness::heartbeat::HeartbeatSender;
 use super::liveness::shutdown::GracefulShutdown;
 use super::local_node;
 use super::local_node::LocalNode;
+use super::login_throttle::ThrottleSource;
 use super::membership::admin::{AdminError, MembershipAdmin};
 use super::membership::file_guard::{Change, FileGuard};
 use super::membership::foreign::ForeignNodes;
@@ -72,6 +73,7 @@ pub struct Cluster {
     pub(super) own: LocalNode,
     pub(super) history: Arc<History>,
     pub(super) diagnostics: DiagnosticsSource,
+    pub(super) login_throttle: ThrottleSource,
     pub(super) retention_plan: watch::Sender<RetentionPlan>,
     pub(super) relay: Relay,
     pub(super) calls: Arc<Calls>,
@@ -140,6 +142,7 @@ impl Cluster {
             views,
             pinned_snapshots,
             diagnostics: DiagnosticsSource::default(),
+            login_throttle: ThrottleSource::default(),
             retention_plan: watch::Sender::default(),
             pin_query: CoalescedQuery::default(),
             heartbeats,

@@ -30,6 +30,7 @@
 //! monitor          watches the peers, records the history, and shares what operators have been told
 //! checksums        compares the state checksums of the nodes
 //! diagnostics      collects each node's part of a bug report
+//! login_throttle   asks each node about the failed logins of an account
 //! quorum           whether there is a connected quorum without some nodes
 //! restart          decides whether a node can be spared, and which restarts next
 //! ```
@@ -52,6 +53,7 @@ pub mod incidents;
 mod lease;
 mod liveness;
 mod local_node;
+mod login_throttle;
 pub mod membership;
 mod monitor;
 mod openraft_group;
@@ -82,6 +84,7 @@ pub use handle::Cluster;
 pub use lease::MajorityLease;
 pub use liveness::exit_report::ExitReporter;
 pub use local_node::LocalNode;
+pub use login_throttle::ThrottleStatus;
 pub use membership::admin::AdminError;
 pub use monitor::lifecycle::Lifecycle;
 pub use openraft_group::OpenraftGroup;

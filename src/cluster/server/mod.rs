@@ -24,7 +24,8 @@ use hearth_transport::cluster::{
 use hearth_transport::cluster::{
     CheckRejoinRequest, CheckRejoinResponse, CompactRequest, CompactResponse, DiagnosticsRequest,
     DiagnosticsResponse, ExitRequest, ExitResponse, FindDamageRequest, FindDamageResponse,
-    ReadTableRequest, ReadTableResponse, ScrubRequest, ScrubResponse, TableRecord,
+    LoginThrottleRequest, LoginThrottleResponse, ReadTableRequest, ReadTableResponse, ScrubRequest,
+    ScrubResponse, TableRecord,
 };
 use hearth_transport::{NodeName, Peer};
 pub use relay::RelayService;
@@ -268,6 +269,17 @@ impl Calls for ClusterService {
     ) -> RpcResult<DiagnosticsResponse> {
         let (cluster, _) = self.for_member(&request)?;
         cluster.diagnostics.respond().await.map(Response::new)
+    }
+
+    async fn login_throttle(
+        &self,
+        request: Request<LoginThrottleRequest>,
+    ) -> RpcResult<LoginThrottleResponse> {
+        let (cluster, _) = self.for_member(&request)?;
+        cluster
+            .login_throttle
+            .respond(request.get_ref())
+            .map(Response::new)
     }
 
     async fn read_table(&self, request: Request<ReadTableRequest>) -> RpcResult<ReadTableResponse> {
