@@ -1,8 +1,9 @@
 //! The text of an audit log entry.
 
-use hearth_base::jid::Localpart;
+use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_base::single_line::one_line;
-use hearth_state::audit::{Field, Span};
+use hearth_state::audit::{Field, Span, Subject};
+use hearth_state::rooms::Address;
 
 /// A one-line summary and optional lines of details.
 ///
@@ -13,6 +14,9 @@ pub(crate) struct AuditText {
     pub(crate) details: Option<String>,
     /// The parts that are erased with an account.
     pub(crate) personal: Vec<Span>,
+    /// The state machine adds the accounts and rooms that the command changes, and those whose groups or affiliations it
+    /// changes.
+    pub(crate) subjects: Vec<Subject>,
 }
 
 impl AuditText {
@@ -30,6 +34,32 @@ impl AuditText {
             details: Some(lines.join("\n")),
             ..Self::new(summary)
         }
+    }
+
+    /// Puts the entry into the history of this account, if it exists once the command is executed.
+    #[must_use]
+    pub(crate) fn about_user(mut self, name: &Localpart) -> Self {
+        self.subjects.push(Subject::Account(name.clone()));
+        self
+    }
+
+    /// Like [`Self::about_user`], for those of the JIDs that are of the domain `own`.
+    #[must_use]
+    pub(crate) fn about_users<'j>(
+        mut self,
+        jids: impl IntoIterator<Item = &'j BareJid>,
+        own: &Domain,
+    ) -> Self {
+        let names = jids.into_iter().filter_map(|jid| jid.local_user(own));
+        self.subjects.extend(names.map(Subject::Account));
+        self
+    }
+
+    /// Puts the entry into the history of this room.
+    #[must_use]
+    pub(crate) fn about_room(mut self, address: &Address) -> Self {
+        self.subjects.push(Subject::room(address.clone()));
+        self
     }
 
     /// Marks `value` as a personal detail of these accounts, which must exist once the command is

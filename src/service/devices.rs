@@ -159,6 +159,7 @@ impl DeviceManager {
                 AuditText::with_details(format!("ended a device of {user}"), format!("id = {id}"))
             }
         };
+        let text = text.about_user(&user);
         let end = Change::End(DeviceRevocation { user, device });
         self.backend
             .execute(Request::audited(caller, text, Command::Devices(end)))

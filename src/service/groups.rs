@@ -100,6 +100,27 @@ impl GroupManager {
             .await
     }
 
+    /// Renames a group in everything that refers to it.
+    ///
+    /// # Errors
+    /// The new name is invalid or taken, the directory manages the group, or the cluster is unavailable or writes an older
+    /// format.
+    pub async fn rename_group(
+        &self,
+        caller: &Caller,
+        from: String,
+        to: String,
+    ) -> Result<(), ServiceError> {
+        check_name(&to)?;
+
+        let text =
+            AuditText::with_details(format!("edited group {from}"), format!("renamed to {to}"));
+        let command = Command::Groups(Group::Rename([from, to]));
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
+    }
+
     /// Makes a user a member of groups. Missing groups are created.
     ///
     /// # Errors
@@ -116,7 +137,8 @@ impl GroupManager {
         let text = AuditText::with_details(
             format!("added group member to {}", truncated_list(&groups)),
             format!("username = {jid}"),
-        );
+        )
+        .about_users([&jid], self.backend.domain());
         let command = Command::Groups(Group::Join { jid, groups });
         self.backend
             .execute(Request::audited(caller, text, command))
@@ -138,7 +160,8 @@ impl GroupManager {
         let text = AuditText::with_details(
             format!("updated group membership for {jid}"),
             format!("groups = {}", truncated_list(&groups)),
-        );
+        )
+        .about_users([&jid], self.backend.domain());
         let command = Command::Groups(Group::SetMemberships { jid, groups });
         self.backend
             .execute(Request::audited(caller, text, command))
@@ -166,7 +189,8 @@ impl GroupManager {
         let text = AuditText::with_details(
             format!("updated group membership for {}", truncated_list(&groups)),
             format!("removed username = {jid}"),
-        );
+        )
+        .about_users([&jid], self.backend.domain());
         let command = Command::Groups(Group::Leave { jid, groups });
         self.backend
             .execute(Request::audited(caller, text, command))

@@ -32,7 +32,8 @@
 //! feed, webhooks               the change feed and the message feed; webhooks and their delivery
 //! jobs                         bulk jobs
 //! patch, manifest              partial updates and atomic changes; the configuration as documents
-//! suggestion                   the nearest name, for an error about a misspelt one
+//! names, suggestion            reads the names that people type; the nearest name to a misspelt one
+//! explain                      why a user can or cannot log in, join a room or reach an address
 //! import, csv_import, export   import from other servers, CSV user import, XEP-0227 export
 //! properties                   the catalog of system properties
 //! property_manager             changes to system properties
@@ -65,6 +66,7 @@ pub mod domains;
 mod download;
 mod error;
 pub mod exact_json;
+pub mod explain;
 pub mod export;
 pub mod federation;
 pub mod feed;
@@ -80,6 +82,7 @@ pub mod login_gate;
 pub mod login_tokens;
 pub mod manifest;
 pub mod messages;
+pub mod names;
 pub mod oidc;
 mod oidc_settings;
 pub mod pagination;
@@ -108,11 +111,11 @@ pub mod webhooks;
 pub(crate) use audit_text::AuditText;
 pub use backend::Backend;
 pub use backend::hasher::Hasher;
-pub use caller::{Caller, Condition, IdempotencyKey, NamedKey, Operator};
+pub use caller::{Caller, Condition, IdempotencyKey, NamedKey, Observer, Operator};
 pub use date_time::DateTime;
 pub use devices::KnownToken;
 pub use error::{Invalid, ServiceError};
-pub use hearth_actors::{LastUpdate, Update, Updates};
+pub use hearth_actors::{LastUpdate, Transition, Update, Updates};
 pub use login_gate::SECRET_HOLDER;
 pub use service::Service;
 pub use sessions::connections::Connection;

@@ -134,7 +134,8 @@ impl LoginTokenManager {
         let text = AuditText::new(match id {
             Some(id) => format!("revoked login token {id} of {user}"),
             None => format!("revoked all login tokens of {user}"),
-        });
+        })
+        .about_user(&user);
         let command = Command::LoginTokens(Change::Revoke(Revocation { user, id }));
         self.backend
             .execute(Request::audited(caller, text, command))
@@ -148,7 +149,8 @@ impl TokenRequest {
             Some(name) => format!("issued the app password {name} for {user}"),
             None => format!("issued a login token for {user}"),
         };
-        let text = AuditText::with_details(summary, format!("seconds = {}", lifetime.as_secs()));
+        let text = AuditText::with_details(summary, format!("seconds = {}", lifetime.as_secs()))
+            .about_user(user);
         text.personal_in_summary(user, "password ", self.name.as_deref().unwrap_or_default())
     }
 

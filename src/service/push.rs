@@ -61,7 +61,8 @@ impl PushManager {
         user: Localpart,
         id: u64,
     ) -> Result<(), ServiceError> {
-        let text = AuditText::new(format!("deleted a push registration of user {user}"));
+        let text =
+            AuditText::new(format!("deleted a push registration of user {user}")).about_user(&user);
         let delete = command(Change::Delete(user, id));
         self.backend
             .execute(Request::audited(caller, text, delete))

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use hearth_actors::Transition;
 use hearth_base::addresses::Forwarding;
 use hearth_base::config::Config;
 use hearth_base::jid::{BareJid, Domain, Localpart};
@@ -23,6 +24,7 @@ use crate::communication_rules::CommunicationRuleManager;
 use crate::components::ComponentManager;
 use crate::csv_import::CsvImporter;
 use crate::devices::DeviceManager;
+use crate::explain::Explainer;
 use crate::export::Exporter;
 use crate::federation::FederationManager;
 use crate::feed::Feed;
@@ -74,6 +76,7 @@ pub struct Service {
     pub components: Arc<ComponentManager>,
     pub csv_import: Arc<CsvImporter>,
     pub devices: Arc<DeviceManager>,
+    pub explain: Arc<Explainer>,
     pub export: Arc<Exporter>,
     pub federation: Arc<FederationManager>,
     pub feed: Arc<Feed>,
@@ -156,6 +159,7 @@ impl Service {
         let jobs = JobManager::new(&backend, &api_keys);
         let backup = BackupManager::new(&backend, &files);
         let undelete = Undeleter::new(&backend, &audit, &archive);
+        let explain = Explainer::new(&backend, &rooms, &sessions);
         let export = Exporter::new(&backend, &archive);
         let import = Importer::new(
             &backend,
@@ -184,6 +188,7 @@ impl Service {
             components,
             csv_import,
             devices,
+            explain,
             export,
             federation,
             feed,
@@ -279,6 +284,25 @@ impl Service {
     /// [`ServiceError::Unavailable`]
     pub async fn read_for(&self, caller: &Caller) -> Result<Arc<State>, ServiceError> {
         self.backend.read_for(caller).await
+    }
+
+    /// Runs an operation as a dry run in `state`, and returns the states around it.
+    ///
+    /// # Errors
+    /// Those of the operation.
+    pub async fn preview(
+        &self,
+        caller: &Caller,
+        state: &Arc<State>,
+        operation: impl AsyncFnOnce(&Caller) -> Result<(), ServiceError>,
+    ) -> Result<Transition, ServiceError> {
+        let caller = caller.previewing(state);
+        operation(&caller).await?;
+
+        Ok(Transition {
+            before: Arc::clone(state),
+            after: self.backend.finish_dry_run(&caller).await?,
+        })
     }
 
     /// Waits until this node has applied the log up to an index.

@@ -125,7 +125,8 @@ pub(crate) fn set_command(
     let text = AuditText::with_details(
         format!("set the shared bookmark for {}", room.jid()),
         details,
-    );
+    )
+    .about_room(&room);
     let command = Command::SharedBookmarks(BookmarkCommand::Set((room, Arc::new(bookmark))));
     Ok((text, command))
 }
@@ -161,7 +162,8 @@ impl SharedBookmarkManager {
     /// # Errors
     /// The room has no shared bookmark, or the cluster is unavailable.
     pub async fn delete(&self, caller: &Caller, room: &Address) -> Result<(), ServiceError> {
-        let text = AuditText::new(format!("deleted the shared bookmark for {}", room.jid()));
+        let text = AuditText::new(format!("deleted the shared bookmark for {}", room.jid()))
+            .about_room(room);
         let command = Command::SharedBookmarks(BookmarkCommand::Delete(room.jid()));
         self.backend
             .execute(Request::audited(caller, text, command))

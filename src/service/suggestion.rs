@@ -2,11 +2,24 @@
 
 /// Longer names are not compared, because the cost is the product of two lengths.
 const NAME_MAX_BYTES: usize = 256;
+/// How many stored names of one kind are compared with an unknown one.
+pub(crate) const MAX_COMPARED: usize = 50_000;
 
 /// `; did you mean "x"?` for the nearest of `known`, or an empty string if none is similar.
 pub fn did_you_mean<S: AsRef<str>>(typed: &str, known: impl IntoIterator<Item = S>) -> String {
+    match nearest(typed, known) {
+        Some((_, name)) => format!("; did you mean {:?}?", name.as_ref()),
+        None => String::new(),
+    }
+}
+
+/// The nearest of `known` with its edit distance, if any is similar. Letter case does not count.
+pub(crate) fn nearest<S: AsRef<str>>(
+    typed: &str,
+    known: impl IntoIterator<Item = S>,
+) -> Option<(usize, S)> {
     if typed.len() > NAME_MAX_BYTES {
-        return String::new();
+        return None;
     }
 
     let typed = typed.to_lowercase();
@@ -17,11 +30,7 @@ pub fn did_you_mean<S: AsRef<str>>(typed: &str, known: impl IntoIterator<Item = 
             is_comparable.then(|| strsim::osa_distance(&typed, &name.as_ref().to_lowercase()))?;
         (edits <= max_edits).then_some((edits, name))
     });
-
-    match similar.min_by_key(|(edits, _)| *edits) {
-        Some((_, name)) => format!("; did you mean {:?}?", name.as_ref()),
-        None => String::new(),
-    }
+    similar.min_by_key(|(edits, _)| *edits)
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use hearth_base::jid::{Jid, Localpart};
 use hearth_base::scopes::Area;
 use hearth_base::sync::Mutex;
 use hearth_state::messages::Purpose;
+use hearth_state::rooms::Address;
 use hearth_state::{Command, Refusal, audit};
 
 use super::{
@@ -220,9 +221,14 @@ fn audit_text(owner: &Owner, query: &Query) -> AuditText {
         Owner::User(user) => format!("{verb} the messages of user {user}"),
         Owner::Room(room, _) => format!("{verb} the messages of MUC room {room}"),
     };
-    match &query.with {
+    let text = match &query.with {
         Some(with) => AuditText::with_details(summary, format!("with = {with}")),
         None => AuditText::new(summary),
+    };
+
+    match owner {
+        Owner::User(user) => text.about_user(user),
+        Owner::Room(room, _) => Address::of(room).iter().fold(text, AuditText::about_room),
     }
 }
 

@@ -55,8 +55,11 @@ impl ArchiveManager {
         );
         let history = room.history.iter().map(|entry| entry.id).collect();
         drop(state);
-        self.announce(caller, format!("cleared the messages of MUC room {jid}"))
-            .await?;
+        self.announce(
+            caller,
+            AuditText::new(format!("cleared the messages of MUC room {jid}")).about_room(&address),
+        )
+        .await?;
         self.withdraw(caller, history, Some(MessageLocation::History(address)))
             .await?;
         loop {
@@ -106,7 +109,7 @@ impl ArchiveManager {
         }
         self.announce(
             caller,
-            "discarded the unarchived messages of earlier releases".to_owned(),
+            AuditText::new("discarded the unarchived messages of earlier releases"),
         )
         .await?;
         let (mut next, mut count) = (0, 0);
@@ -128,12 +131,8 @@ impl ArchiveManager {
     }
 
     /// Writes the audit entry without the idempotency key, because a retry must continue where this request has failed.
-    async fn announce(&self, caller: &Caller, summary: String) -> Result<(), ServiceError> {
-        let note = Request::audited(
-            caller,
-            AuditText::new(summary),
-            Command::Audit(audit::Command::WriteEntry),
-        );
+    async fn announce(&self, caller: &Caller, text: AuditText) -> Result<(), ServiceError> {
+        let note = Request::audited(caller, text, Command::Audit(audit::Command::WriteEntry));
         self.backend.execute(note.with_key(None)).await
     }
 

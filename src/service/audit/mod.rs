@@ -3,7 +3,9 @@
 mod account_history;
 mod expiry;
 mod summaries;
+mod topic;
 
+use std::collections::BTreeSet;
 use std::io;
 use std::ops::Range;
 use std::sync::Arc;
@@ -16,9 +18,11 @@ use tokio::sync::Semaphore;
 
 pub(crate) use self::account_history::each_about;
 pub(crate) use self::summaries::{DELETION_LABEL, Deleted, Recorded, recorded_by, rename_text};
+pub use self::topic::{AccountTopic, RoomTopic, Topic};
 use super::ServiceError;
 use crate::Backend;
 use crate::blocking;
+use crate::login_gate::is_failed_login;
 
 /// How many entries are read from disk at once.
 const CHUNK_SIZE: usize = 512;
@@ -109,7 +113,7 @@ impl AuditManager {
         let (_pin, ids) = self.pin_entries(state);
         let table = Arc::clone(&self.backend.tables);
         let audit = state.audit.clone();
-        let search = move || search(table.as_ref(), &audit, ids, &wanted, limit);
+        let search = move || search(table.as_ref(), &audit, ids, wanted, limit);
         let found = blocking::run(permit, search).await?;
         found.map_err(ServiceError::internal)
     }
@@ -161,43 +165,54 @@ impl AuditManager {
 }
 
 /// The criteria of an administrator's search in the log.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 pub struct Search {
-    /// The user who performed the action.
+    /// The user who performed the action, in any letter case.
     pub by: String,
-    /// A name that the entry mentions.
-    pub about: String,
+    /// An entry must be about one of these, if there are any.
+    pub about: Vec<Topic>,
     /// Only entries before this id; 0 for all.
     pub before: u64,
     /// The earliest time, in milliseconds since the epoch.
     pub from: Option<i64>,
     /// The latest time, in milliseconds since the epoch.
     pub to: Option<i64>,
-    /// Whether logins are left out.
-    pub only_changes: bool,
+    pub kind: EntryKind,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum EntryKind {
+    #[default]
+    Any,
+    /// Anything but a successful login or a logout.
+    Change,
+    FailedLogin,
 }
 
 impl Search {
-    fn matches(&self, entry: &Entry) -> bool {
-        let text = &entry.text;
-        let details = || text.details.as_deref().unwrap_or_default();
-        let is_login = text.summary.starts_with("logged ");
-        !(self.only_changes && is_login)
-            && (self.by.is_empty() || text.username == self.by)
-            && (self.about.is_empty()
-                || mentions(&text.summary, &self.about)
-                || mentions(details(), &self.about))
+    /// Whether the entry is about one of the topics.
+    fn concerns(&self, entry: &Entry) -> bool {
+        self.about.is_empty() || self.about.iter().any(|topic| topic.matches(entry))
     }
-}
 
-/// Whether the text contains this name as a whole word.
-fn mentions(text: &str, name: &str) -> bool {
-    let is_part = |c: char| c.is_alphanumeric() || matches!(c, '-' | '_' | '.');
-    text.match_indices(name).any(|(at, _)| {
-        let before = &text[..at];
-        let after = &text[at + name.len()..];
-        !before.ends_with(is_part) && !after.starts_with(is_part)
-    })
+    /// Whether the entry has the wanted kind and actor.
+    fn admits(&self, entry: &Entry) -> bool {
+        let is_of_kind = match self.kind {
+            EntryKind::Any => true,
+            EntryKind::Change => !entry.text.summary.starts_with("logged "),
+            EntryKind::FailedLogin => is_failed_login(entry),
+        };
+
+        is_of_kind
+            && (self.by.is_empty() || entry.text.username.to_lowercase() == self.by.to_lowercase())
+    }
+
+    fn accounts(&mut self) -> impl Iterator<Item = &mut AccountTopic> {
+        self.about.iter_mut().filter_map(|topic| match topic {
+            Topic::Account(account) => Some(account),
+            _ => None,
+        })
+    }
 }
 
 fn each_entry(
@@ -222,7 +237,7 @@ fn search(
     table: &dyn TableReader,
     audit: &Audit,
     ids: Range<u64>,
-    search: &Search,
+    mut search: Search,
     limit: usize,
 ) -> Result<(Vec<Entry>, u64), AuditError> {
     let period = Query {
@@ -239,8 +254,12 @@ fn search(
     };
 
     let end = search_floor(table, ids.start, next);
+    for account in search.accounts() {
+        account_history::rewind(table, (next + 1).max(ids.start)..ids.end, account)?;
+    }
 
     let mut found = Vec::new();
+    let mut undone = BTreeSet::new();
     while next > end {
         for mut entry in chunk(table, end + 1, std::mem::replace(&mut next, end))? {
             audit.reveal(&mut entry);
@@ -248,7 +267,20 @@ fn search(
             if period.is_before(&entry) {
                 return Ok((found, ids.start));
             }
-            if period.matches(&entry) && search.matches(&entry) {
+
+            for account in search.accounts() {
+                if let Some(names) = account.rename_in(&entry) {
+                    account.undo_rename(names);
+                }
+            }
+
+            // A deletion leaves no subject behind, so it is found through the entry that has undone it.
+            let is_concerned = search.concerns(&entry) || undone.contains(&entry.id);
+            if is_concerned && let Some(Recorded::Undeleted(_, deletion)) = recorded_by(&entry) {
+                undone.insert(deletion);
+            }
+
+            if is_concerned && period.matches(&entry) && search.admits(&entry) {
                 found.push(entry);
             }
             if found.len() >= limit {

@@ -55,6 +55,7 @@ pub(crate) fn sample_log(n: u64) -> (MemoryAuditTable, Audit) {
             details: None,
             changes: None,
             personal: None,
+            subjects: None,
         };
         let audited = Effect::Audited(Box::new(entry));
         for put in audit.on_effect(&cx, audited).table {
@@ -310,7 +311,7 @@ fn queries_pass_an_accepted_loss_and_the_verification_names_it() {
         [3, 2, 1]
     );
     assert_eq!(
-        search(&table, &audit, 4..10, &Search::default(), 9)
+        search(&table, &audit, 4..10, Search::default(), 9)
             .unwrap()
             .0
             .len(),

@@ -21,7 +21,8 @@ impl AuthManager {
         let text = AuditText::with_details(
             format!("locked out user {username}"),
             "start time = now, end time = never",
-        );
+        )
+        .about_user(&username);
         let command = Command::Lockouts(Lockout::Lock(username));
         self.backend
             .execute(Request::audited(caller, text, command))
@@ -35,7 +36,7 @@ impl AuthManager {
         caller: &Caller,
         username: Localpart,
     ) -> Result<(), ServiceError> {
-        let text = AuditText::new(format!("unlocked user {username}"));
+        let text = AuditText::new(format!("unlocked user {username}")).about_user(&username);
         let command = Command::Lockouts(Lockout::Unlock(username));
         self.backend
             .execute(Request::audited(caller, text, command))

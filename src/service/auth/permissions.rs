@@ -35,7 +35,11 @@ impl AuthManager {
         let command =
             Command::Properties(Property::SetAdminRole(AdminRoleChange { jid, is_admin }));
         self.backend
-            .execute(Request::audited(caller, AuditText::new(text), command))
+            .execute(Request::audited(
+                caller,
+                AuditText::new(text).about_user(name),
+                command,
+            ))
             .await
     }
 
@@ -76,7 +80,7 @@ impl AuthManager {
 
         let command = Command::Users(User::SetDelegation(Delegation { jid, permissions }));
         self.backend
-            .execute(Request::audited(caller, text, command))
+            .execute(Request::audited(caller, text.about_user(name), command))
             .await
     }
 

@@ -287,15 +287,12 @@ impl Backend {
         details.extend(["via ", caller.via, " from "]);
         let _ = write!(details, "{}", caller.address); // writing to a string cannot fail
 
-        let personal = self
-            .local()
-            .rules()
-            .seals_personal_details()
-            .then(|| PersonalDetails {
-                // The thread's generator is secure too, and needs no system call.
-                seed: KeyBytes(rand::random()),
-                spans: text.personal,
-            });
+        let rules = self.local().rules();
+        let personal = rules.seals_personal_details().then(|| PersonalDetails {
+            // The thread's generator is secure too, and needs no system call.
+            seed: KeyBytes(rand::random()),
+            spans: text.personal,
+        });
 
         NewEntry {
             username: caller.name.clone(),
@@ -304,6 +301,7 @@ impl Backend {
             details: Some(details),
             changes: None,
             personal,
+            subjects: rules.names_audit_subjects().then_some(text.subjects),
         }
     }
 }

@@ -6,13 +6,14 @@
 
 use std::sync::Arc;
 
-use hearth_state::atomic::AdminAccess;
+use hearth_state::atomic::{self, AdminAccess, Change};
 use hearth_state::budget::{Budget, Cost};
+use hearth_state::jobs::Request as Part;
 use hearth_state::{Command, Outcome, Proposal, Refusal, Reply, State, groups, keys, users};
 
 use super::Backend;
 use crate::backend::Request;
-use crate::caller::DryRun;
+use crate::caller::{DryRun, Observer};
 use crate::{Caller, ServiceError};
 
 impl Backend {
@@ -63,13 +64,51 @@ impl Backend {
             Command::Users(users::Command::Delete(_))
                 | Command::Keys(keys::Command::DeleteWithIssued(_))
         );
-        let outcome = self.proposer.propose_within(budget, proposal).await?;
+        let outcome = match &caller.observer {
+            Some(observer) => Box::pin(self.propose_observed(observer, budget, proposal)).await?,
+            None => self.proposer.propose_within(budget, proposal).await?,
+        };
 
         // Boxed, because it would make the future of every write larger.
         if needs_cleanup && let Err(error) = Box::pin(self.finish_cleanups()).await {
             tracing::debug!(%error, "the leader will finish the cleanup");
         }
         Ok(outcome)
+    }
+
+    /// Only an atomic change yields the states directly around it, so a command becomes one if it can.
+    async fn propose_observed(
+        &self,
+        observer: &Observer,
+        budget: Budget,
+        mut proposal: Proposal,
+    ) -> Result<Outcome, ServiceError> {
+        let is_wrapped =
+            atomic::can_contain(&proposal.command) && self.local().rules().has_atomic_changes();
+        if is_wrapped {
+            let part = Part {
+                command: proposal.command,
+                audit: proposal.audit.take(),
+                precondition: proposal.precondition.take(),
+            };
+            let change = Change {
+                requests: vec![part],
+                allows_lockout: true,
+            };
+            proposal.command = change.into();
+        }
+
+        let watched = proposal.id.map(|id| self.transitions.watch(id));
+        let outcome = self.proposer.propose_within(budget, proposal).await?;
+        match watched.and_then(|slot| slot.get().cloned()) {
+            Some(exact) => observer.record(Some(exact.before), exact.after),
+            None => observer.record(None, self.local()),
+        }
+
+        Ok(outcome.map_err(|refusal| match refusal {
+            Refusal::InChange((_, refusal)) if is_wrapped => *refusal,
+            refusal => refusal,
+        }))
     }
 
     /// Tries a command on a copy of the state. Any other refusal is left to the real one.
@@ -89,6 +128,16 @@ impl Backend {
             Some(lockout) => Err(Refusal::AdminLockout(lockout).into()),
             None => Ok(()),
         }
+    }
+
+    /// The state after a dry run, and after the cleanups that would follow in later entries.
+    pub(crate) async fn finish_dry_run(&self, caller: &Caller) -> Result<Arc<State>, ServiceError> {
+        while let Some(next) = self.local_for(caller).cleanups.next() {
+            self.execute(Request::privileged(caller, Command::Cleanups(next)))
+                .await?;
+            tokio::task::yield_now().await;
+        }
+        Ok(self.local_for(caller))
     }
 
     /// Removes the remaining data of deleted accounts, and the login tokens of revoked keys.

@@ -131,6 +131,7 @@ impl Caller {
             authority: Authority::Full,
             authenticated: None,
             recorder: None,
+            observer: None,
             refuses_lockout: false,
             ..self.clone()
         }

@@ -1,6 +1,7 @@
 //! The caller of an action: identity, permissions and per-request options.
 
 mod intercept;
+mod observer;
 mod snapshot;
 
 use std::net::IpAddr;
@@ -17,6 +18,7 @@ use uuid::Uuid;
 
 pub(crate) use self::intercept::CommandRecorder;
 pub(crate) use self::intercept::DryRun;
+pub use self::observer::Observer;
 pub(crate) use self::snapshot::{AuthSnapshot, keeps_password_hash};
 
 #[derive(Clone, Debug)]
@@ -45,6 +47,7 @@ pub struct Caller {
     pub dry_run: Option<Arc<DryRun>>,
     /// For a job, the recorder that collects the caller's commands instead of proposing them.
     pub recorder: Option<CommandRecorder>,
+    pub observer: Option<Arc<Observer>>,
     /// Whether a write is refused if it would lock the caller or all administrators out, so that they can be asked.
     pub refuses_lockout: bool,
 }
@@ -117,6 +120,7 @@ impl Caller {
             authenticated: None,
             dry_run: None,
             recorder: None,
+            observer: None,
             refuses_lockout: false,
         }
     }

@@ -1,5 +1,6 @@
 //! Administration of the communication rules. [`crate::reach`] applies them.
 
+mod check;
 mod health;
 mod notation;
 
@@ -7,106 +8,18 @@ use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Domain};
 use hearth_state::communication_rules::{Changes, Command as RuleCommand, Party, Rule};
-use hearth_state::federation::LinkId;
 use hearth_state::rooms::Address;
 use hearth_state::{Command, Refusal, Reply, State};
 
+pub use self::check::{Blocking, Explanation, check_contact, explain};
 pub(crate) use self::health::{deleted_rule_group, lost_group_warning, warning};
 pub use self::health::{last_members, lost_group};
-use self::notation::parse_address;
 pub use self::notation::{action_name, describe, parse_action, parse_party, party_name};
 use crate::backend::Request;
-use crate::domains::{DomainOwner, check_link, owner};
-use crate::reach::{Reach, reach};
+use crate::domains::{DomainOwner, owner};
 use crate::{AuditText, Backend, Caller, Invalid, ServiceError};
 
 pub const MAX_DESCRIPTION_CHARS: usize = 255;
-
-/// The answer to "may A reach B, and by which rule?".
-pub struct Explanation {
-    pub from: BareJid,
-    pub to: BareJid,
-    pub is_allowed: bool,
-    /// The id of the rule that decides, if one does.
-    pub rule: Option<u64>,
-    /// A sentence for an administrator.
-    pub reason: String,
-}
-
-/// Explains whether one user, JID or `guests` may contact another. Blocklists and the settings of rooms are not considered.
-///
-/// # Errors
-/// An address is invalid, or is that of an account which does not exist.
-pub fn explain(
-    state: &State,
-    own: &Domain,
-    from: &str,
-    to: &str,
-) -> Result<Explanation, ServiceError> {
-    let address = |text: &str| -> Result<BareJid, ServiceError> {
-        if text == party_name(&Party::Guests, own) && !state.users.contains(text) {
-            let guest = hearth_base::guests::new_name().map_err(ServiceError::internal)?;
-            return Ok(BareJid::new(Some(&guest), own));
-        }
-        let jid = parse_address(text, own)?;
-        match jid.local_user(own) {
-            Some(name) if !jid.is_guest() && !state.users.contains(&name) => {
-                Err(Refusal::UserNotFound(name.to_string()).into())
-            }
-            _ => Ok(jid),
-        }
-    };
-    let (from, to) = (address(from)?, address(to)?);
-    let verdict = reach(state, own, &from, &to);
-    let remote = [&from, &to]
-        .into_iter()
-        .filter(|jid| owner(state, own, jid.domain()) == DomainOwner::Remote);
-    let unroutable = remote
-        .map(|jid| LinkId::between(&BareJid::new(None, own).into(), &jid.clone().into()))
-        .find_map(|link| check_link(state, own, &link, false).err());
-    let (rule, reason) = match (verdict, &unroutable) {
-        (_, Some(why)) if verdict.is_allowed() => (None, format!("No rule denies it, but {why}.")),
-        (Reach::Allowed, _) => (None, "No rule applies, so it is allowed.".to_owned()),
-        (Reach::Unsupported, _) => (
-            None,
-            "Such a sender can never address this recipient, whatever the rules say.".to_owned(),
-        ),
-        (Reach::ByRule(id, _), _) => {
-            let rules = &state.communication_rules;
-            let index = rules.index_of(id)?;
-            let rule = &rules.list()[index].1;
-            let mut sides = rule.parties().into_iter().zip([&from, &to]);
-            let presumed = sides.find(|(party, jid)| {
-                verdict.is_denied_by_rule() && rules.presumed().includes(&state.groups, party, jid)
-            });
-            let note = match presumed {
-                Some((party, jid)) if last_members(state, party) > 0 => {
-                    format!(" {jid} was a member when the group was deleted.")
-                }
-                Some((_, jid)) => {
-                    format!(" {jid} counts as a member until an LDAP sync shows otherwise.")
-                }
-                None => String::new(),
-            };
-            let rule = describe(rule, own);
-            (
-                Some(id),
-                format!(
-                    "The rule at position {} is the first that applies: {rule}.{note}",
-                    index + 1
-                ),
-            )
-        }
-    };
-    let is_allowed = verdict.is_allowed() && unroutable.is_none();
-    Ok(Explanation {
-        from,
-        to,
-        is_allowed,
-        rule,
-        reason,
-    })
-}
 
 /// The first of this server's rooms among `recipients` that does not exist. A room that a rule names already is accepted,
 /// so that the list stays editable after the room is destroyed.
@@ -282,6 +195,24 @@ impl CommunicationRuleManager {
         if let Some(room) = unknown_room(&state, self.backend.domain(), &recipients) {
             return Err(Refusal::RoomNotFound(room.to_string()).into());
         }
+
+        let rule = match &command {
+            RuleCommand::Add((rule, _)) => Some(rule),
+            RuleCommand::Update((id, _)) | RuleCommand::Delete(id) => {
+                let mut rules = state.communication_rules.list().iter();
+                rules.find(|(own, _)| own == id).map(|(_, rule)| rule)
+            }
+            _ => None,
+        };
+        let users =
+            rule.into_iter()
+                .flat_map(|rule| rule.parties())
+                .filter_map(|party| match party {
+                    Party::User(jid) => Some(jid),
+                    _ => None,
+                });
+        let text = text.about_users(users, self.backend.domain());
+
         let request = Request::audited(caller, text, Command::CommunicationRules(command));
         self.backend.execute_with_reply(request).await
     }

@@ -120,7 +120,8 @@ impl Exporter {
     ) -> BoxFuture<'a, Result<Download, ServiceError>> {
         Box::pin(async move {
             self.backend.read().await?.users.check_exists(&username)?;
-            let text = AuditText::new(format!("read all data of user {username}"));
+            let text =
+                AuditText::new(format!("read all data of user {username}")).about_user(&username);
             self.backend
                 .execute(Request::audited(
                     caller,

@@ -13,7 +13,7 @@ use hearth_state::sessions::Session;
 use hearth_xml::XmlWriter;
 
 use super::account::Account;
-use crate::audit::each_about;
+use crate::audit::{AccountTopic, each_about};
 use crate::files::file_url;
 
 /// The XML namespace of this data.
@@ -143,10 +143,9 @@ pub(crate) fn write(account: &Account, xml: &mut XmlWriter) -> io::Result<()> {
     write_room_texts(account, xml)?;
     account.items_elsewhere(xml)?;
     let tables = &*account.source.tables;
-    let created = user.map(|user| user.created).unwrap_or_default();
-    each_about(tables, &state.audit, (account.username, created), |one| {
-        entry(xml, one)
-    })?;
+    if let Some(topic) = AccountTopic::new(state, account.username) {
+        each_about(tables, &state.audit, topic, |one| entry(xml, one))?;
+    }
     xml.close("person")
 }
 

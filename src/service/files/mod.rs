@@ -212,7 +212,11 @@ impl FileManager {
             )
         };
         let text = match owner.user() {
-            Some(user) => text(format!("user {user}")).personal(&[user], "name = ", name),
+            Some(user) => {
+                text(format!("user {user}"))
+                    .about_user(user)
+                    .personal(&[user], "name = ", name)
+            }
             None => text(owner.name().to_owned()),
         };
         let remove = Command::Files(match state.rules().journals_deletions() {

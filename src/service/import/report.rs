@@ -240,9 +240,11 @@ mod tests {
                 details: Some(format!("{details}\nvia admin console from 127.0.0.1")),
                 changes: None,
                 personal: None,
+                subjects: None,
             },
             hash: [0; 32],
             sealed: Vec::new(),
+            subjects: None,
         }
     }
 

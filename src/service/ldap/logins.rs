@@ -282,7 +282,7 @@ impl LdapManager {
         }
 
         let id = found.user.entry.id;
-        let text = AuditText::new(format!("{name} came from the directory"));
+        let text = AuditText::new(format!("{name} came from the directory")).about_user(&name);
         self.sync_user(caller, text, found).await?;
 
         // Another account may have taken the name in the meantime.
@@ -318,7 +318,8 @@ impl LdapManager {
         }
 
         found.user.username = name.clone();
-        let text = AuditText::new(format!("the password of {name} changed in the directory"));
+        let text = AuditText::new(format!("the password of {name} changed in the directory"))
+            .about_user(name);
         self.sync_user(caller, text, found).await?;
 
         // The new credentials are cached next, against this node's copy of the entry.

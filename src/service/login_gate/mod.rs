@@ -14,20 +14,22 @@ mod exemptions;
 mod failures;
 mod throttle;
 
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv6Addr};
 use std::sync::Arc;
 
 use hearth_base::addresses::client_network;
 use hearth_base::jid::Localpart;
 use hearth_base::telemetry::metrics::Bound;
+use hearth_cluster::ThrottleStatus;
 use hearth_state::State;
 pub use hearth_state::known_networks::Principal;
 
 use self::exemptions::{Exemptions, Standing};
 pub use self::failures::SECRET_HOLDER;
+pub(crate) use self::failures::is_failed_login;
 use self::failures::{Failure, FailureLog};
 use self::throttle::{Keys, Rule, Slot, Throttle};
-use crate::{Backend, ServiceError};
+use crate::{Backend, Caller, ServiceError};
 
 /// Who a client says that it is. It has no `Debug`, because a name may be a password typed into the wrong field.
 #[derive(Clone)]
@@ -118,12 +120,18 @@ pub struct LoginGate {
 
 impl LoginGate {
     pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
-        Arc::new(Self {
+        let gate = Arc::new(Self {
             backend: Arc::clone(backend),
             throttle: Throttle::new(&backend.config.throttle),
             exemptions: Exemptions::new(backend),
             failures: FailureLog::new(backend),
-        })
+        });
+
+        // The gate owns the cluster handle, which owns the closure.
+        let weak = Arc::downgrade(&gate);
+        let inspect = move |name, address| Some(weak.upgrade()?.status(name, address));
+        backend.cluster.serve_login_throttle(inspect);
+        gate
     }
 
     pub(crate) fn start_recording(&self) {
@@ -162,10 +170,8 @@ impl LoginGate {
 
             // The caller's state may be older than one that has lifted the throttle.
             let state = self.backend.local();
-            let rule = match self.exemptions.standing(&state, request) {
-                Standing::Exempt => return Ok(None),
-                Standing::Undecided => Rule::DistinctGuesses,
-                Standing::Unknown => Rule::AllFailures,
+            let Some(rule) = self.rule(&state, request) else {
+                return Ok(None);
             };
 
             let reserved = self.throttle.reserve(self.keys(&state, request), rule);
@@ -176,6 +182,40 @@ impl LoginGate {
             drop(state);
             released.await;
         }
+    }
+
+    /// `None` if the client's network is exempt.
+    fn rule(&self, state: &State, request: &LoginRequest<'_>) -> Option<Rule> {
+        match self.exemptions.standing(state, request) {
+            Standing::Exempt => None,
+            Standing::Undecided => Some(Rule::DistinctGuesses),
+            Standing::Unknown => Some(Rule::AllFailures),
+        }
+    }
+
+    /// What an XMPP client of this account would meet. Without an address, it is in a network that has neither failed nor
+    /// logged in.
+    fn status(&self, name: Localpart, address: Option<IpAddr>) -> ThrottleStatus {
+        let claim = Claim::Principal(Principal::Account(name));
+        let request = LoginRequest::new(claim, address.unwrap_or(Ipv6Addr::UNSPECIFIED.into()), "");
+
+        let state = self.backend.local();
+        let rule = match address {
+            Some(_) => self.rule(&state, &request),
+            None => Some(Rule::AllFailures),
+        };
+        self.throttle.status(self.keys(&state, &request), rule)
+    }
+
+    /// Audits that an account cannot log in although its credentials are right. That is no guess, so it is not counted.
+    pub async fn record_denial(&self, request: LoginRequest<'_>, reason: &str) {
+        let user = request.claim.username();
+        let failure = Failure {
+            request: &request,
+            reason: Some(reason),
+            is_first_in_window: user.is_some_and(|user| self.failures.is_first_refusal(user)),
+        };
+        self.failures.record(failure).await;
     }
 
     /// Counts and audits the refusal of something that cannot be guessed, such as a token.
@@ -199,7 +239,9 @@ impl LoginGate {
         address: IpAddr,
         via: &'static str,
     ) -> Result<(), ServiceError> {
-        self.failures.audit(user, address, via, Vec::new()).await
+        self.failures
+            .audit(&Caller::new(user, address, via), Some(user), Vec::new())
+            .await
     }
 
     /// The shared secret has no name, so that nobody can lock all scripts out.

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use hearth_base::sync::Mutex;
 use hearth_base::{clock, config};
+use hearth_cluster::ThrottleStatus;
 use tokio::sync::Notify;
 use tokio::sync::futures::Notified;
 
@@ -148,6 +149,20 @@ impl Throttle {
             throttle: self,
             keys,
         }))
+    }
+
+    /// What [`Self::reserve`] would find. An exempt client has no rule.
+    pub(super) fn status(&self, keys: Keys, rule: Option<Rule>) -> ThrottleStatus {
+        let table = self.table.lock();
+        let counter = keys
+            .name
+            .and_then(|name| self.current(&table, Key::Name(name)));
+        let throttled = rule.and_then(|rule| self.throttled(&table, keys, rule));
+
+        ThrottleStatus {
+            failures: counter.map_or(0, |counter| counter.failures),
+            retry_after: throttled.map_or(0, |throttled| throttled.retry_after),
+        }
     }
 
     /// Counts a failed login. `guess` is the digest of an API client's credentials.

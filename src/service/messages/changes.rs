@@ -454,7 +454,8 @@ impl MessageManager {
             let key = caller.idempotency_key.filter(|_| sends_notice);
             let request = match copy {
                 Selector::Named(_, id) => {
-                    let text = AuditText::with_details(summary.clone(), format!("id = {id}"));
+                    let text = AuditText::with_details(summary.clone(), format!("id = {id}"))
+                        .about_users([&target.author], self.backend.domain());
                     Request::audited(caller, text, command)
                 }
                 Selector::Copy(_) => Request::unaudited(caller, command),

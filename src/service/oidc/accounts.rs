@@ -88,7 +88,8 @@ impl OidcManager {
     /// There is no such user, or the cluster is unavailable or writes an older format.
     pub async fn unbind(&self, caller: &Caller, username: Localpart) -> Result<(), ServiceError> {
         check_format(&self.backend.local())?;
-        let text = AuditText::new(format!("removed the single sign-on binding of {username}"));
+        let text = AuditText::new(format!("removed the single sign-on binding of {username}"))
+            .about_user(&username);
         let unbind = Command::Identities(Change::Unbind(username));
         self.backend
             .execute(Request::audited(caller, text, unbind))

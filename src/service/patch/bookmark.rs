@@ -124,7 +124,8 @@ impl PatchManager {
         let text = AuditText::with_details(
             format!("set the shared bookmark for {jid}"),
             patch.audit_lines(),
-        );
+        )
+        .about_room(room);
         let changes = BookmarkPatch {
             name: patch.if_set("name", values.name),
             autojoin: patch.if_set("autojoin", values.autojoin),

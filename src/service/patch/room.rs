@@ -6,7 +6,7 @@ use hearth_base::jid::Domain;
 use hearth_state::affiliations::{Affiliate, Affiliation};
 use hearth_state::rooms::{
     Address, AffiliationEntry, AllowPm, Command as Rooms, Definition, Password, Patch as RoomPatch,
-    Role, Room, Settings, SettingsPatch, UserOrGroup,
+    Role, Room, RoomOrigin, Settings, SettingsPatch, UserOrGroup,
 };
 use hearth_state::{Command, Refusal, State};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -88,16 +88,9 @@ fn affiliations_schema(_: &mut SchemaGenerator) -> Schema {
     json_schema!({ "type": "object", "additionalProperties": { "type": "string", "enum": names } })
 }
 
-/// A room as a client creates it.
 impl Default for RoomDocument {
     fn default() -> Self {
-        Self::with_settings(&Settings {
-            persistent: true,
-            public: true,
-            can_change_nickname: true,
-            broadcast: Role::ALL.to_vec(),
-            ..Settings::default()
-        })
+        Self::with_settings(&Settings::initial(RoomOrigin::Document))
     }
 }
 
@@ -141,7 +134,7 @@ impl RoomDocument {
     }
 
     /// A document without a subject and affiliations.
-    pub fn with_settings(settings: &Settings) -> Self {
+    fn with_settings(settings: &Settings) -> Self {
         Self {
             natural_name: settings.natural_name.as_deref().map(str::to_owned),
             description: settings.description.as_deref().map(str::to_owned),
@@ -193,37 +186,6 @@ impl RoomDocument {
                 .filter_map(|name| Role::from_name(name))
                 .collect(),
             allow_pm: AllowPm::from_name(&self.allow_pm),
-        }
-    }
-
-    /// The values of the settings that `patch` has.
-    fn settings_patch(&self, patch: &Patch<Self>) -> SettingsPatch {
-        let new = self.settings();
-        SettingsPatch {
-            natural_name: patch.if_set("naturalName", new.natural_name),
-            description: patch.if_set("description", new.description),
-            password: patch.if_set("password", new.password),
-            max_users: patch.if_set("maxUsers", new.max_users),
-            persistent: patch.if_set("persistent", new.persistent),
-            public: patch.if_set("publicRoom", new.public),
-            registration_enabled: patch.if_set("registrationEnabled", new.registration_enabled),
-            can_anyone_discover_jid: patch
-                .if_set("canAnyoneDiscoverJID", new.can_anyone_discover_jid),
-            can_occupants_change_subject: patch.if_set(
-                "canOccupantsChangeSubject",
-                new.can_occupants_change_subject,
-            ),
-            can_occupants_invite: patch.if_set("canOccupantsInvite", new.can_occupants_invite),
-            can_change_nickname: patch.if_set("canChangeNickname", new.can_change_nickname),
-            log_enabled: patch.if_set("logEnabled", new.log_enabled),
-            login_restricted_to_nickname: patch.if_set(
-                "loginRestrictedToNickname",
-                new.login_restricted_to_nickname,
-            ),
-            members_only: patch.if_set("membersOnly", new.members_only),
-            moderated: patch.if_set("moderated", new.moderated),
-            broadcast: patch.if_set("broadcastPresenceRoles", new.broadcast),
-            allow_pm: patch.if_set("allowPM", new.allow_pm),
         }
     }
 }
@@ -293,7 +255,9 @@ impl PatchManager {
         let values = patch.apply(&address.room, &RoomDocument::default())?;
         let command = Rooms::Patch(Box::new(RoomPatch {
             address: address.clone(),
-            settings: values.settings_patch(&patch),
+            settings: SettingsPatch::of(values.settings(), |setting| {
+                patch.if_set(setting.name, ()).is_some()
+            }),
             subject: patch.if_set("subject", values.subject.as_deref().map(Into::into)),
             affiliations: affiliations(&patch, own)?,
             invite,
@@ -301,7 +265,8 @@ impl PatchManager {
         let text = AuditText::with_details(
             format!("updated MUC room {}", address.room),
             patch.audit_lines(),
-        );
+        )
+        .about_room(address);
         self.execute(caller, text, Command::Rooms(command)).await
     }
 
@@ -356,5 +321,33 @@ impl PatchManager {
             Command::Rooms(Rooms::Define(Box::new(definition))),
         )
         .await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hearth_state::rooms::SETTINGS;
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn each_setting_has_its_name_in_a_document() {
+        let all_off = Settings {
+            password: Some(Password::new("sesame")),
+            ..Settings::default()
+        };
+
+        for setting in SETTINGS {
+            let mut expected = json!(RoomDocument::with_settings(&all_off));
+            assert!(expected.get(setting.name).is_some(), "{}", setting.name);
+
+            if let Some(switch) = setting.switch() {
+                let mut settings = all_off.clone();
+                (switch.set)(&mut settings, true);
+                expected[setting.name] = true.into();
+                assert_eq!(json!(RoomDocument::with_settings(&settings)), expected);
+            }
+        }
     }
 }

@@ -110,7 +110,8 @@ impl ProfileManager {
         } else {
             "deleted vCard"
         };
-        let text = AuditText::with_details(format!("edited user {username}"), details);
+        let text = AuditText::with_details(format!("edited user {username}"), details)
+            .about_user(&username);
         let state = self.backend.read_for(caller).await?;
         let command = match vcard {
             // Deleting the vCard of a missing user is not an error.
@@ -160,7 +161,8 @@ impl ProfileManager {
         username: Localpart,
     ) -> Result<(), ServiceError> {
         let text =
-            AuditText::with_details(format!("edited user {username}"), "removed the picture");
+            AuditText::with_details(format!("edited user {username}"), "removed the picture")
+                .about_user(&username);
         let state = self.backend.read_for(caller).await?;
         let vcard = state.vcards.get(&username);
         // A vCard stored in format 1 may still contain the photo.

@@ -293,7 +293,8 @@ impl ProfileManager {
         if profile.text.len() > VCARD_MAX {
             return Err(ServiceError::TooLarge);
         }
-        let text = AuditText::with_details(format!("edited user {username}"), "set vCard");
+        let text = AuditText::with_details(format!("edited user {username}"), "set vCard")
+            .about_user(&username);
         let vcard: Arc<str> = profile.text.into();
         let command = if is_pubsub_available(&state) {
             let item = self.stored_vcard4(&state, &username).await?;

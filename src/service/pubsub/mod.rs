@@ -79,7 +79,10 @@ impl PubSubManager {
     /// # Errors
     /// [`Fault::NoNode`](hearth_state::pubsub::Fault::NoNode), or the cluster is unavailable.
     pub async fn remove_node(&self, caller: &Caller, address: Address) -> Result<(), ServiceError> {
-        let text = AuditText::new(format!("removed {}", self.describe(&address)));
+        let text = about_host(
+            AuditText::new(format!("removed {}", self.describe(&address))),
+            &address.host,
+        );
         let command = PubSub::Delete(OwnerRequest { address, by: None });
         self.backend
             .execute(Request::audited(caller, text, Command::PubSub(command)))
@@ -99,6 +102,7 @@ impl PubSubManager {
     ) -> Result<(), ServiceError> {
         let summary = format!("removed items of {}", self.describe(&address));
         let text = AuditText::with_details(summary, [format!("items = {}", ids.join(", "))]);
+        let text = about_host(text, &address.host);
         let command = PubSub::Retract(Retraction {
             address,
             by: None,
@@ -117,6 +121,14 @@ impl PubSubManager {
             Host::Account(name) => format!("the node {node} of {name}"),
             Host::Room(room) => format!("the vCard of the room {}", room.jid()),
         }
+    }
+}
+
+fn about_host(text: AuditText, host: &Host) -> AuditText {
+    match host {
+        Host::Service => text,
+        Host::Account(name) => text.about_user(name),
+        Host::Room(room) => text.about_room(room),
     }
 }
 

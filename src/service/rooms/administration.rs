@@ -41,7 +41,21 @@ impl RoomManager {
             format!("who = {}", nick_names.join(", ")),
             format!("reason = {reason_text}"),
         ];
-        let text = AuditText::with_details(summary, details);
+
+        let state = self.backend.local_for(caller);
+        let occupants = state
+            .rooms
+            .get(&address.service, &address.room)
+            .into_iter()
+            .flat_map(|room| room.iter());
+        let users = occupants
+            .filter(|one| nicks.contains(&one.nick))
+            .map(|one| &one.session.bare);
+        let text = AuditText::with_details(summary, details)
+            .about_room(&address)
+            .about_users(users, self.backend.domain());
+        drop(state);
+
         let command = Command::Rooms(Chat::SetRole {
             address,
             nicks,

@@ -56,8 +56,9 @@ impl RoomManager {
                 address.room
             ),
             details: replace.then(|| format!("all {}s", affiliation.as_str())),
-            personal: Vec::new(),
-        };
+            ..AuditText::default()
+        }
+        .about_room(&address);
         let grant = Grant {
             address,
             affiliation,

@@ -15,10 +15,10 @@ pub use form::{Affiliates, RoomForm};
 pub(crate) use form::{NAME_MAX, TEXT_MAX, default_owner};
 use hearth_base::jid::BareJid;
 use hearth_state::messages::Posted;
-use hearth_state::rooms::{Address, Command as Chat, Definition};
+use hearth_state::rooms::{Address, Command as Chat, Definition, UserOrGroup};
 use hearth_state::services::label;
 use hearth_state::{Command, Exceeded, Refusal, Reply, State};
-pub use names::{AffiliateName, NamedRoom};
+pub use names::{AffiliateName, NamedRoom, listed_reading};
 pub(crate) use occupants::{HISTORY_LENGTH, start_expiry};
 pub use occupants::{affiliation, may_read, occupant_id, occupant_id_element, occupant_id_secret};
 pub(crate) use permissions::may_create;
@@ -58,7 +58,8 @@ impl RoomManager {
             Some(_) => "updated",
             None => "created new",
         };
-        let text = AuditText::with_details(format!("{verb} MUC room {room}"), details(&definition));
+        let text = AuditText::with_details(format!("{verb} MUC room {room}"), details(&definition))
+            .about_room(&definition.address);
         let command = Command::Rooms(Chat::Define(Box::new(definition)));
         self.backend
             .execute(Request::audited(caller, text, command))
@@ -208,7 +209,7 @@ impl RoomManager {
         // COMPAT(openfire): the request succeeds even if an invitee's domain is unreachable.
         let (state, from) = (self.backend.local_for(caller), address.jid().into());
         let undelivered = names.iter().filter_map(|name| {
-            let hearth_state::rooms::UserOrGroup::Jid(to) = name else {
+            let UserOrGroup::Jid(to) = name else {
                 return None;
             };
             let checked = crate::domains::check_can_queue(&state, self.backend.domain(), &from, to);
@@ -217,7 +218,10 @@ impl RoomManager {
         let details: Vec<String> = entries.iter().cloned().chain(undelivered).collect();
         drop(state);
         let summary = format!("invited to MUC room {}", address.room);
-        let text = AuditText::with_details(summary, details);
+        let invitees = names.iter().filter_map(UserOrGroup::user);
+        let text = AuditText::with_details(summary, details)
+            .about_room(&address)
+            .about_users(invitees, self.backend.domain());
         let invite = Chat::Invite {
             address,
             names,

@@ -12,6 +12,7 @@ use hearth_state::services::domain_of;
 use hearth_state::{Refusal, State};
 
 use crate::Invalid;
+use crate::names::Named;
 use crate::properties::FEDERATION_IS_OPEN;
 
 /// A room identified by its service name and room name. If either is invalid, the room does not
@@ -73,6 +74,8 @@ pub enum AffiliateName<'a> {
     /// A JID, a group or a username.
     Any(&'a str),
     Group(&'a str),
+    /// What a person has typed, after the [resolver](crate::names) has read it.
+    Resolved(&'a Named),
 }
 
 impl AffiliateName<'_> {
@@ -80,7 +83,25 @@ impl AffiliateName<'_> {
         match self {
             Self::Any(text) => parse(text, |name| local_user(name, server).ok()),
             Self::Group(name) => Ok(UserOrGroup::Group(name.to_owned())),
+            Self::Resolved(named) => Ok(match named.affiliate(server) {
+                Affiliate::User(jid) => UserOrGroup::Jid(jid.into()),
+                Affiliate::Group(name) => UserOrGroup::Group(name),
+            }),
         }
+    }
+
+    /// What the name stands for in an affiliation with this room, or without one in an invitation. `None` if it is invalid.
+    pub fn reading(
+        self,
+        state: &State,
+        server: &Domain,
+        list: Option<(&Address, Affiliation)>,
+    ) -> Option<Named> {
+        let parsed = match list {
+            Some((room, affiliation)) => self.parse_affiliate((state, server), room, affiliation),
+            None => self.parse(server),
+        };
+        reading(parsed.ok()?, state, server)
     }
 
     /// Like [`Self::parse`], for an affiliation. Usernames can have dots too, so a name is a domain only if
@@ -134,6 +155,10 @@ impl fmt::Display for AffiliateName<'_> {
         match self {
             Self::Any(text) => f.write_str(text),
             Self::Group(name) => write!(f, "members of group {name}"),
+            Self::Resolved(Named::Group(name)) => AffiliateName::Group(name).fmt(f),
+            Self::Resolved(Named::Account(name)) => f.write_str(name),
+            Self::Resolved(Named::Domain(domain)) => write!(f, "{domain}."),
+            Self::Resolved(Named::Remote(jid)) => f.write_str(jid),
         }
     }
 }
@@ -141,6 +166,19 @@ impl fmt::Display for AffiliateName<'_> {
 /// Parses a user or group in a room's affiliation lists, where a name with a dot is a domain.
 pub(super) fn parse_listed(text: &str, server: &Domain) -> Result<UserOrGroup, Invalid> {
     parse(text, |name| listed_name(name, server).ok())
+}
+
+/// What an entry of a room's lists stands for. `None` if it is invalid.
+pub fn listed_reading(text: &str, state: &State, server: &Domain) -> Option<Named> {
+    reading(parse_listed(text, server).ok()?, state, server)
+}
+
+fn reading(parsed: UserOrGroup, state: &State, server: &Domain) -> Option<Named> {
+    match parsed {
+        UserOrGroup::Group(name) => Some(Named::Group(name)),
+        UserOrGroup::Either(name, _) if state.groups.contains(&name) => Some(Named::Group(name)),
+        other => Some(Named::of_jid(other.user()?, server)),
+    }
 }
 
 /// Text with exactly one `@` is a JID. Any other text names a group, or else the user that `user`

@@ -11,7 +11,7 @@ use hearth_state::Reply;
 use hearth_state::affiliations::Affiliation;
 use hearth_state::rooms::{
     Address, Change, Command as Chat, Decline, JoinRequest, ModerationAction, Password,
-    Registration, Role, Room, Settings, UserOrGroup,
+    Registration, Room, RoomOrigin, Settings, UserOrGroup,
 };
 use hearth_state::{Command, Refusal, State};
 use hearth_xml::{Element, ns};
@@ -41,13 +41,7 @@ fn default_room_settings(address: &Address) -> Settings {
         natural_name: Some(name.clone()),
         description: Some(name),
         max_users: DEFAULT_MAX_USERS,
-        public: true,
-        registration_enabled: true,
-        can_anyone_discover_jid: true,
-        can_change_nickname: true,
-        log_enabled: true,
-        broadcast: Role::ALL.to_vec(),
-        ..Settings::default()
+        ..Settings::initial(RoomOrigin::Client)
     }
 }
 
@@ -99,28 +93,34 @@ impl RoomManager {
     pub async fn enter_room(
         &self,
         address: Address,
-        mut entrant: JoinRequest,
+        entrant: JoinRequest,
     ) -> Result<(), ServiceError> {
-        let state = self.backend.local();
+        let enter = self.enter_command(&self.backend.local(), address, entrant)?;
+        self.change_room(enter).await
+    }
+
+    pub(crate) fn enter_command(
+        &self,
+        state: &State,
+        address: Address,
+        mut entrant: JoinRequest,
+    ) -> Result<Chat, Refusal> {
         if entrant.is_update {
             let room = state.rooms.get(&address.service, &address.room);
             let inside = room.and_then(|room| room.occupant(entrant.serial));
             inside.ok_or(Refusal::NotAnOccupant)?;
         } else {
             let owner = UserOrGroup::Jid(entrant.session.clone());
-            let may_create = permissions::may_create(&state, self.backend.domain(), Some(&owner));
+            let may_create = permissions::may_create(state, self.backend.domain(), Some(&owner));
             let creator = &entrant.session.bare;
             let has_account =
                 creator.domain() == self.backend.domain().as_str() && !creator.is_guest();
             entrant.create =
                 (may_create && has_account).then(|| Box::new(default_room_settings(&address)));
         }
-        entrant.is_update &= self
-            .backend
-            .local()
-            .rules()
-            .tells_joins_from_presence_updates();
-        self.change_room(Chat::Enter { address, entrant }).await
+
+        entrant.is_update &= state.rules().tells_joins_from_presence_updates();
+        Ok(Chat::Enter { address, entrant })
     }
 
     /// Leaves a room with an optional parting message. Does nothing if the session is not an
@@ -235,6 +235,7 @@ impl RoomManager {
                     "paused"
                 };
                 AuditText::new(format!("{verb} the archive of MUC room {}", address.jid()))
+                    .about_room(&address)
             });
         drop(state);
         let command = Command::Rooms(Chat::Configure {
@@ -255,21 +256,26 @@ impl RoomManager {
     /// As [`Self::moderate_room`].
     pub async fn destroy_room_as_owner(
         &self,
+        caller: &Caller,
         address: Address,
         by: BareJid,
         reason: Option<Box<str>>,
         (alternative, password): (Option<BareJid>, Option<Password>),
     ) -> Result<(), ServiceError> {
-        self.change_room(Chat::Destroy {
+        let state = self.backend.local();
+        let text = AuditText::new(format!("destroyed MUC room {}", address.room));
+        let destroy = Chat::Destroy {
             address,
-            retire: permissions::retires_names(&self.backend.local()),
+            retire: permissions::retires_names(&state),
             by: Some(by),
             reason,
             alternative,
-            password: password
-                .filter(|_| self.backend.local().rules().has_alternative_room_password()),
-        })
-        .await
+            password: password.filter(|_| state.rules().has_alternative_room_password()),
+        };
+        drop(state);
+
+        let request = Request::by_user(caller, text, Command::Rooms(destroy));
+        self.backend.execute(request).await
     }
 
     /// Invites users on behalf of an occupant.

@@ -144,7 +144,9 @@ impl RosterManager {
         let text = AuditText::with_details(
             format!("deleted roster item from {owner}"),
             ["roster item:".into(), format!("jid = {contact}")],
-        );
+        )
+        .about_user(owner)
+        .about_users([&contact], self.backend.domain());
         let owner = self.backend.jid(owner);
         let remove = Roster::Remove { owner, contact };
         self.backend
@@ -328,6 +330,8 @@ impl RosterManager {
         let account = account.filter(|name| self.backend.local().users.contains(name));
         let both: Vec<&Localpart> = [owner].into_iter().chain(&account).collect();
         AuditText::with_details(summary, details)
+            .about_user(owner)
+            .about_users([contact], self.backend.domain())
             .personal(&both, "nickname = ", nickname)
             .personal(&[owner], "groupList = [", &groups)
     }

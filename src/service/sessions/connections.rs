@@ -12,6 +12,7 @@ use hearth_state::sessions::{
 };
 use hearth_state::{Command, Refusal, Reply, State};
 use tokio::time::{Instant, sleep};
+use uuid::Uuid;
 
 use super::SessionManager;
 use crate::auth::LoginProof;
@@ -40,6 +41,10 @@ pub struct Connection {
     pub proof: LoginProof,
 }
 
+fn keeps_old_session(state: &State) -> bool {
+    properties::CONFLICT_LIMIT.get(state) == REFUSE_NEW_SESSION
+}
+
 impl SessionManager {
     /// Whether clients can log in without an account.
     pub fn admits_guests(&self, state: &State) -> bool {
@@ -61,44 +66,21 @@ impl SessionManager {
         // Checked first, so that revoked credentials cannot cost anybody their session.
         self.check_proof(&jid, &connection.proof)?;
 
-        let keeps_old = properties::CONFLICT_LIMIT.get(&state) == REFUSE_NEW_SESSION;
-        if let Some(old) = state.sessions.get(&jid).filter(|_| !keeps_old) {
+        if let Some(old) = state
+            .sessions
+            .get(&jid)
+            .filter(|_| !keeps_old_session(&state))
+        {
             self.replace_session(old).await;
         }
 
         let incarnation = self.backend.incarnation().await?;
-        let anonymous = jid.bare.is_guest();
-        let account = connection.proof.account.as_ref();
-        let session = NewSession {
-            jid: jid.clone(),
-            node: self.backend.node,
-            incarnation,
-            stream: connection.stream,
-            address: Some(connection.address),
-            secure: connection.is_secure,
-            anonymous,
-            replace: !keeps_old,
-            limit: u32::try_from(self.backend.config().xmpp.sessions_per_user).unwrap_or(u32::MAX),
-            carbons: connection.carbons,
-            device: connection.device.clone().map(Box::new),
-            login_token: connection.proof.login_token(),
-            account_created: account
-                .map(|user| user.created)
-                .filter(|_| state.rules().binds_authenticated_account()),
-        };
-
-        let open = match anonymous {
-            true if !self.admits_guests(&state) => {
-                return Err(Refusal::UserNotFound(session.jid.to_string()).into());
-            }
-            true => Session::OpenGuest(Box::new(NewGuest {
-                session,
-                max_total: properties::GUESTS_MAX.get(&state),
-                max_per_address: properties::GUESTS_PER_ADDRESS.get(&state),
-            })),
-            false => Session::Open(session),
-        };
-
+        let open = self.open_command(
+            &state,
+            jid.clone(),
+            connection,
+            (self.backend.node, incarnation),
+        )?;
         let request = Request::as_node(Command::Sessions(open));
         let reply = self.backend.execute_with_reply(request).await?;
         let Reply::Number(serial) = reply else {
@@ -118,6 +100,47 @@ impl SessionManager {
             return Err(refusal.into());
         }
         Ok(serial)
+    }
+
+    /// The command that opens a session on this incarnation of a node.
+    pub(crate) fn open_command(
+        &self,
+        state: &State,
+        jid: Jid,
+        connection: &Connection,
+        (node, incarnation): (Uuid, u64),
+    ) -> Result<Session, Refusal> {
+        let anonymous = jid.bare.is_guest();
+        let account = connection.proof.account.as_ref();
+        let session = NewSession {
+            jid,
+            node,
+            incarnation,
+            stream: connection.stream,
+            address: Some(connection.address),
+            secure: connection.is_secure,
+            anonymous,
+            replace: !keeps_old_session(state),
+            limit: u32::try_from(self.backend.config().xmpp.sessions_per_user).unwrap_or(u32::MAX),
+            carbons: connection.carbons,
+            device: connection.device.clone().map(Box::new),
+            login_token: connection.proof.login_token(),
+            account_created: account
+                .map(|user| user.created)
+                .filter(|_| state.rules().binds_authenticated_account()),
+        };
+
+        Ok(match anonymous {
+            true if !self.admits_guests(state) => {
+                return Err(Refusal::UserNotFound(session.jid.to_string()));
+            }
+            true => Session::OpenGuest(Box::new(NewGuest {
+                session,
+                max_total: properties::GUESTS_MAX.get(state),
+                max_per_address: properties::GUESTS_PER_ADDRESS.get(state),
+            })),
+            false => Session::Open(session),
+        })
     }
 
     fn check_proof(&self, jid: &Jid, proof: &LoginProof) -> Result<(), Refusal> {

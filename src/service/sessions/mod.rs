@@ -46,7 +46,8 @@ impl SessionManager {
         username: Localpart,
     ) -> Result<(), ServiceError> {
         let jid = self.backend.jid(&username);
-        let text = AuditText::new(format!("closed session for address {jid}"));
+        let text =
+            AuditText::new(format!("closed session for address {jid}")).about_user(&username);
         let kick = Session::Kick {
             username,
             resource: None,
@@ -67,9 +68,10 @@ impl SessionManager {
         let Some(username) = jid.bare.local_user(self.backend.domain()) else {
             return Ok(());
         };
+        let text =
+            AuditText::new(format!("closed session for address {jid}")).about_user(&username);
         let resource = jid.resource.clone();
         let kick = Session::Kick { username, resource };
-        let text = AuditText::new(format!("closed session for address {jid}"));
         self.backend
             .execute(Request::audited(caller, text, Command::Sessions(kick)))
             .await

@@ -281,6 +281,7 @@ mod tests {
                 details: None,
                 changes: None,
                 personal: None,
+                subjects: None,
             });
             Entry::decode(&state.apply(index, proposal.into()).table[0].value).unwrap()
         });

@@ -15,7 +15,7 @@ use hearth_state::communication_rules::{Action, Party, Rule};
 use hearth_state::groups::{PresumedGroup, Sharing};
 use hearth_state::pubsub::{self, AccessModel};
 use hearth_state::rooms::Settings;
-use hearth_state::undeletions::restrictive::RESTRICTIONS;
+use hearth_state::undeletions::restrictive::Restriction;
 use hearth_state::undeletions::{
     Account, DeletedGroup, Digest, EXCLUDED_FROM_SSO, HAS_IDENTITY, HostedNode, Link, Name, Object,
     Undeletion,
@@ -386,7 +386,7 @@ impl Comparison<'_> {
 
     /// Applies the restrictive settings that the room had when it was destroyed.
     fn keep_stricter_settings(&self, settings: &mut Settings, notes: &mut Vec<String>) {
-        for restriction in &RESTRICTIONS {
+        for restriction in Restriction::all() {
             let name = restriction.name;
             if self.deletion.has(Digest::setting(name)) && restriction.impose(settings) {
                 notes.push(format!("returns {name}, as it was when it was destroyed"));

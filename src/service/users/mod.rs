@@ -458,7 +458,8 @@ fn edit_audit_text(username: &Localpart, account: &Account) -> AuditText {
     let text = AuditText::with_details(
         format!("edited user {username}"),
         format!("set name = {name}, email = {email}{password}"),
-    );
+    )
+    .about_user(username);
     with_personal(
         text,
         username,

@@ -84,6 +84,12 @@ impl Negotiation<'_> {
         LoginRequest::new(Claim::user(name), self.address, VIA)
     }
 
+    /// Audits a login that is refused although its credentials are right.
+    pub(super) async fn record_denial(&self, name: &str, reason: &str) {
+        let gate = &self.server.service.login_gate;
+        Box::pin(gate.record_denial(self.login_request(name), reason)).await;
+    }
+
     /// Waits for a SASL element, and meanwhile answers the other requests that may precede a login.
     async fn next_sasl_element(&mut self, is_registering: &mut bool) -> Result<Element, StreamEnd> {
         let mut idle_deadline = None;
@@ -222,7 +228,13 @@ impl Negotiation<'_> {
                 Ok(name) => login.guest(name),
                 Err(_) => login.unavailable(),
             },
-            SaslAction::CheckLockout(user) => login.locked(auth.is_locked(user)),
+            SaslAction::CheckLockout(user) => {
+                let is_locked = auth.is_locked(user);
+                if is_locked {
+                    self.record_denial(user, "the account is locked").await;
+                }
+                login.locked(is_locked)
+            }
             SaslAction::GenerateSalt(user) => match auth.upgrade_salt(user) {
                 Ok((salt, iterations)) => login.salt(salt, iterations),
                 Err(_) => login.unavailable(),
@@ -267,8 +279,16 @@ impl Negotiation<'_> {
         match check.verdict {
             Verdict::Accepted => login.password(true),
             Verdict::Rejected => login.password(false),
-            Verdict::PasswordExpired => login.password_expired(),
-            Verdict::AccountDisabled => login.account_disabled(),
+            Verdict::PasswordExpired => {
+                self.record_denial(name, "the password has expired in the directory")
+                    .await;
+                login.password_expired()
+            }
+            Verdict::AccountDisabled => {
+                self.record_denial(name, "the account is disabled in the directory")
+                    .await;
+                login.account_disabled()
+            }
         }
     }
 

@@ -98,7 +98,13 @@ pub(crate) async fn open_session(
     };
 
     let sessions = &server.service.sessions;
-    let serial = sessions.open_session(jid.clone(), &connection).await?;
+    let opened = sessions.open_session(jid.clone(), &connection).await;
+    if let Err(ServiceError::Refused(Refusal::TooManySessions(name))) = &opened {
+        negotiation
+            .record_denial(name, "the account has too many sessions")
+            .await;
+    }
+    let serial = opened?;
 
     // Cannot fail: this is the only place that sets it.
     let _ = client.session.set((jid.clone(), serial));

@@ -3,7 +3,9 @@
 use hearth_base::jid::{BareJid, Jid};
 use hearth_service::rooms::affiliation;
 use hearth_state::affiliations::Affiliation;
-use hearth_state::rooms::{AllowPm, Password, Role, Room, Settings};
+use hearth_state::rooms::{
+    AllowPm, Choice, Password, Role, Room, SETTINGS, Setting, SettingKind, Settings,
+};
 use hearth_xml::Element;
 use hearth_xml::forms::{Submitted, field_with_options, parse_bool};
 use hearth_xml::ns;
@@ -12,166 +14,78 @@ use super::{address, appointments};
 use crate::sender::Sender;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
-/// A boolean setting: its form field, its label, and an accessor.
-type BooleanField = (&'static str, &'static str, fn(&mut Settings) -> &mut bool);
-
-const BOOLEAN_FIELDS: [BooleanField; 11] = [
-    (
-        "muc#roomconfig_persistentroom",
-        "Make room persistent",
-        |s| &mut s.persistent,
-    ),
-    (
-        "muc#roomconfig_publicroom",
-        "Make room publicly searchable",
-        |s| &mut s.public,
-    ),
-    (
-        "muc#roomconfig_membersonly",
-        "Make room members-only",
-        |s| &mut s.members_only,
-    ),
-    ("muc#roomconfig_moderatedroom", "Make room moderated", |s| {
-        &mut s.moderated
-    }),
-    (
-        "muc#roomconfig_changesubject",
-        "Allow occupants to change the subject",
-        |s| &mut s.can_occupants_change_subject,
-    ),
-    (
-        "muc#roomconfig_allowinvites",
-        "Allow occupants to invite others",
-        |s| &mut s.can_occupants_invite,
-    ),
-    (ARCHIVING, "Enable message archiving", |s| {
-        &mut s.log_enabled
-    }),
-    (
-        "x-muc#roomconfig_canchangenick",
-        "Allow occupants to change nicknames",
-        |s| &mut s.can_change_nickname,
-    ),
-    (
-        "x-muc#roomconfig_registration",
-        "Allow users to register with the room",
-        |s| &mut s.registration_enabled,
-    ),
-    (
-        "x-muc#roomconfig_reservednick",
-        "Require members to use their registered nickname",
-        |s| &mut s.login_restricted_to_nickname,
-    ),
-    // This value is derived from the password; the accessor is unused.
-    (
-        "muc#roomconfig_passwordprotectedroom",
-        "Make room password-protected",
-        |s| &mut s.persistent,
-    ),
-];
-const ARCHIVING: &str = "muc#roomconfig_enablearchiving";
-/// Accepted in place of [`ARCHIVING`], but not offered: ejabberd's name, and COMPAT(openfire) the field
+/// Accepted in place of `muc#roomconfig_enablearchiving`, but not offered: ejabberd's name, and COMPAT(openfire) the field
 /// that XEP-0045 defines as public logging. Monal turns that one off in every form that has it.
 const ARCHIVING_ALIASES: [&str; 2] = ["mam", "muc#roomconfig_enablelogging"];
+/// It is no setting of its own, but says whether there is a password.
 const PROTECTED: &str = "muc#roomconfig_passwordprotectedroom";
-const NAME: &str = "muc#roomconfig_roomname";
-const DESCRIPTION: &str = "muc#roomconfig_roomdesc";
-const MAX_USERS: &str = "muc#roomconfig_maxusers";
-const SECRET: &str = "muc#roomconfig_roomsecret";
-const WHOIS: &str = "muc#roomconfig_whois";
-const BROADCAST: &str = "muc#roomconfig_presencebroadcast";
-const ALLOW_PM: &str = "muc#roomconfig_allowpm";
-const MAX_USERS_OFFERED: [&str; 6] = ["10", "20", "30", "50", "100", "none"];
+const NO_LIMIT: &str = "none";
+const MAX_USERS_OFFERED: [&str; 6] = ["10", "20", "30", "50", "100", NO_LIMIT];
 
 /// The configuration form with the current settings.
 pub(crate) fn form(room: &Room) -> Element {
     let settings = &room.settings;
-    let password = settings.password.as_ref().map_or("", Password::expose);
-    let mut current = Settings::clone(settings);
-    let switches = BOOLEAN_FIELDS.iter().map(|(name, label, get)| {
-        let is_on = match *name {
-            PROTECTED => settings.required_password().is_some(),
-            _ => *get(&mut current),
-        };
-        field_with_options(
-            name,
-            "boolean",
-            label,
-            &[if is_on { "1" } else { "0" }],
-            &[],
-        )
-    });
-    let switches: Vec<Element> = switches.collect();
-    let text = |text: &Option<Box<str>>| text.as_deref().unwrap_or_default().to_owned();
-    let max_users = match settings.max_users {
-        0 => "none".to_owned(),
-        max_users => max_users.to_string(),
-    };
-    let whois = if settings.can_anyone_discover_jid {
-        "anyone"
-    } else {
-        "moderators"
-    };
-    let roles: Vec<&str> = settings
-        .broadcast
-        .iter()
-        .map(|role| role.as_str())
-        .collect();
-    let all_roles = Role::ALL.map(Role::as_str);
-    let pm = settings.allow_pm.as_str();
-    let fields = [
-        field_with_options("FORM_TYPE", "hidden", "", &[ns::MUC_CONFIG], &[]),
-        field_with_options(
-            NAME,
-            "text-single",
-            "Room name",
-            &[&text(&settings.natural_name)],
-            &[],
-        ),
-        field_with_options(
-            DESCRIPTION,
-            "text-single",
-            "Room description",
-            &[&text(&settings.description)],
-            &[],
-        ),
-        field_with_options(
-            MAX_USERS,
-            "list-single",
-            "Maximum number of occupants",
-            &[&max_users],
-            &MAX_USERS_OFFERED,
-        ),
-        field_with_options(SECRET, "text-private", "Password", &[password], &[]),
-        field_with_options(
-            WHOIS,
-            "list-single",
-            "Who may discover real JIDs",
-            &[whois],
-            &["moderators", "anyone"],
-        ),
-        field_with_options(
-            BROADCAST,
-            "list-multi",
-            "Roles for which presence is broadcast",
-            &roles,
-            &all_roles,
-        ),
-        field_with_options(
-            ALLOW_PM,
-            "list-single",
-            "Roles that may send private messages",
-            &[pm],
-            &["anyone", "participants", "moderators", "none"],
-        ),
-    ];
-    let title = Element::new("title", ns::DATA).with_text("Room configuration");
+    let is_protected = settings.required_password().is_some();
+
     Element::new("x", ns::DATA)
         .with_attr("type", "form")
-        .with_child(title)
-        .with_children(fields)
-        .with_children(switches)
+        .with_child(Element::new("title", ns::DATA).with_text("Room configuration"))
+        .with_child(field_with_options(
+            "FORM_TYPE",
+            "hidden",
+            "",
+            &[ns::MUC_CONFIG],
+            &[],
+        ))
+        .with_children(SETTINGS.iter().map(|setting| field(setting, settings)))
+        .with_child(boolean(PROTECTED, "Require the password", is_protected))
         .with_children(appointments::fields(room))
+}
+
+fn boolean(name: &str, label: &str, is_on: bool) -> Element {
+    field_with_options(
+        name,
+        "boolean",
+        label,
+        &[if is_on { "1" } else { "0" }],
+        &[],
+    )
+}
+
+fn field(setting: &Setting, settings: &Settings) -> Element {
+    let name = setting.form_field;
+    let field = |kind, values: &[&str], options: &[&str]| {
+        field_with_options(name, kind, setting.label, values, options)
+    };
+    let text = setting.describe(settings);
+
+    match &setting.kind {
+        SettingKind::Title | SettingKind::Description => field("text-single", &[&text], &[]),
+        SettingKind::Password => field(
+            "text-private",
+            &[settings.password.as_ref().map_or("", Password::expose)],
+            &[],
+        ),
+        SettingKind::MaxUsers if settings.max_users == 0 => {
+            field("list-single", &[NO_LIMIT], &MAX_USERS_OFFERED)
+        }
+        SettingKind::MaxUsers => field("list-single", &[&text], &MAX_USERS_OFFERED),
+        SettingKind::Broadcast => {
+            let roles = Vec::from_iter(settings.broadcast.iter().map(|role| role.as_str()));
+            field("list-multi", &roles, &Role::ALL.map(Role::as_str))
+        }
+        SettingKind::AllowPm => field("list-single", &[&text], &AllowPm::ALL.map(AllowPm::as_str)),
+        SettingKind::Switch(switch) => match (switch.choice, (switch.get)(settings)) {
+            (Some(Choice { label, off, on }), is_on) => field_with_options(
+                name,
+                "list-single",
+                label,
+                &[if is_on { on } else { off }],
+                &[off, on],
+            ),
+            (None, is_on) => boolean(name, setting.label, is_on),
+        },
+    }
 }
 
 /// Applies a submitted form to the settings. Omitted fields keep their values.
@@ -180,55 +94,52 @@ fn apply_form(old: &Settings, form: Submitted) -> Result<Settings, StanzaError> 
     if let Some(value) = ARCHIVING_ALIASES.iter().find_map(|name| form.first(name)) {
         new.log_enabled = parse_bool(&value)?;
     }
-    for (name, _, get) in BOOLEAN_FIELDS
-        .iter()
-        .filter(|(name, ..)| *name != PROTECTED)
-    {
-        if let Some(value) = form.first(name) {
-            *get(&mut new) = parse_bool(&value)?;
+
+    for setting in SETTINGS {
+        if form.names().any(|name| name == setting.form_field) {
+            apply_field(setting, form, &mut new)?;
         }
     }
-    let has = |name: &str| form.names().any(|one| one == name);
-    let text = |name: &str| form.first(name).map(|text| text.into());
-    if has(NAME) {
-        new.natural_name = text(NAME);
-    }
-    if has(DESCRIPTION) {
-        new.description = text(DESCRIPTION);
-    }
-    if let Some(max_users) = form.first(MAX_USERS) {
-        new.max_users = match max_users.trim() {
-            "none" => 0,
-            max_users => max_users
-                .parse()
-                .map_err(|_| StanzaCondition::NotAcceptable)?,
-        };
-    }
-    if has(SECRET) {
-        new.password = form.first(SECRET).map(Password::new);
-    }
-    let is_protected = form
-        .first(PROTECTED)
-        .map(|value| parse_bool(&value))
-        .transpose()?;
-    match is_protected {
+
+    let is_protected = form.first(PROTECTED).map(|value| parse_bool(&value));
+    match is_protected.transpose()? {
         Some(false) => new.password = None,
         Some(true) if new.required_password().is_none() => {
             return Err(StanzaCondition::NotAcceptable.into());
         }
         _ => {}
     }
-    if let Some(whois) = form.first(WHOIS) {
-        new.can_anyone_discover_jid = whois == "anyone";
-    }
-    if has(BROADCAST) {
-        let roles = form.all(BROADCAST).into_iter();
-        new.broadcast = roles.filter_map(|role| Role::from_name(&role)).collect();
-    }
-    if let Some(allowed) = form.first(ALLOW_PM) {
-        new.allow_pm = AllowPm::from_name(&allowed);
-    }
     Ok(new)
+}
+
+fn apply_field(setting: &Setting, form: Submitted, new: &mut Settings) -> Result<(), StanzaError> {
+    match (&setting.kind, form.first(setting.form_field)) {
+        (SettingKind::Title, text) => new.natural_name = text.map(Into::into),
+        (SettingKind::Description, text) => new.description = text.map(Into::into),
+        (SettingKind::Password, text) => new.password = text.map(Password::new),
+        (SettingKind::Broadcast, _) => {
+            let roles = form.all(setting.form_field).into_iter();
+            new.broadcast = roles.filter_map(|role| Role::from_name(&role)).collect();
+        }
+
+        // The others cannot be cleared.
+        (_, None) => {}
+        (SettingKind::MaxUsers, Some(text)) => {
+            new.max_users = match text.trim() {
+                NO_LIMIT => 0,
+                number => number.parse().map_err(|_| StanzaCondition::NotAcceptable)?,
+            };
+        }
+        (SettingKind::AllowPm, Some(text)) => new.allow_pm = AllowPm::from_name(&text),
+        (SettingKind::Switch(switch), Some(text)) => {
+            let is_on = match switch.choice {
+                Some(choice) => text == choice.on,
+                None => parse_bool(&text)?,
+            };
+            (switch.set)(new, is_on);
+        }
+    }
+    Ok(())
 }
 
 /// Handles a request for the configuration form.
@@ -253,7 +164,7 @@ pub(crate) async fn set(sender: &Sender, to: &Jid, query: &Element) -> Result<()
         let next = (alternative, password.map(|one| Password::new(one.text())));
         return Ok(service
             .rooms
-            .destroy_room_as_owner(address, by, reason, next)
+            .destroy_room_as_owner(&sender.caller(), address, by, reason, next)
             .await?);
     }
     let state = service.local();
@@ -268,7 +179,7 @@ pub(crate) async fn set(sender: &Sender, to: &Jid, query: &Element) -> Result<()
             let next = (None, None);
             Ok(service
                 .rooms
-                .destroy_room_as_owner(address, by, None, next)
+                .destroy_room_as_owner(&sender.caller(), address, by, None, next)
                 .await?)
         }
         (Some("cancel"), _) => Ok(()),

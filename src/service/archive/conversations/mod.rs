@@ -147,7 +147,8 @@ impl ArchiveManager {
         if !state.users.contains(&user) {
             return Err(Refusal::UserNotFound(user.to_string()).into());
         }
-        let text = AuditText::new(format!("read the conversations of user {user}"));
+        let text =
+            AuditText::new(format!("read the conversations of user {user}")).about_user(&user);
         self.audit_read(caller, text).await?;
         let (inboxes, tables) = (self.inboxes.clone(), Arc::clone(&self.backend.tables));
         let mut inbox = inboxes.lock(&user).await?;

@@ -3,6 +3,7 @@
 //! The node that takes the request searches its archive and proposes the tombstones, so applying a log
 //! entry needs no search. The author's retraction stanza is then routed like any other message.
 
+mod by_author;
 mod moderation;
 mod search;
 mod version;
@@ -19,6 +20,7 @@ use hearth_state::{Command, State};
 use hearth_xml::{Element, StanzaText};
 use tokio::sync::Semaphore;
 
+pub use self::by_author::MessagesOfAuthor;
 pub use self::moderation::{Moderation, Moderator};
 use self::search::RetractionSearch;
 pub use self::version::author_markers;
@@ -164,7 +166,7 @@ impl MessageManager {
         ];
 
         // Only the first log entry of a removal gets an audit entry.
-        let mut text = Some(AuditText::with_details(summary, details));
+        let mut text = Some(AuditText::with_details(summary, details).about_room(&moderation.room));
         let mut remove = async |removal, key| {
             let command = Command::Messages(messages::Command::Remove(Box::new(removal)));
             let request = match text.take() {

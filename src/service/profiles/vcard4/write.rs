@@ -168,7 +168,8 @@ impl ProfileManager {
         user: &Localpart,
         write: Command,
     ) -> Result<bool, ServiceError> {
-        let text = AuditText::with_details(format!("edited user {user}"), "set vCard");
+        let text =
+            AuditText::with_details(format!("edited user {user}"), "set vCard").about_user(user);
         match self
             .backend
             .execute(Request::audited(caller, text, write))

@@ -171,7 +171,8 @@ impl UserManager {
         let text = AuditText::with_details(
             format!("locked out user {username}"),
             "until the account is erased",
-        );
+        )
+        .about_user(username);
         let lock = Command::Lockouts(Lockout::Lock(username.clone()));
         self.backend
             .execute(Request::audited(caller, text, lock))
