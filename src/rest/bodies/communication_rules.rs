@@ -2,6 +2,7 @@
 
 use std::num::NonZeroUsize;
 
+use hearth_service::communication_rules::Blocking;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -94,9 +95,11 @@ pub(crate) struct CommunicationCheck {
     pub from: String,
     /// The JID of the recipient.
     pub to: String,
+    /// What the rules and the federation settings say, without the blocklists.
     pub allowed: bool,
     /// The `id` of the rule that decides; null if none does.
     pub rule: Option<u64>,
+    pub blocking: Blocking,
     /// An explanation for an administrator.
     pub reason: String,
 }

@@ -197,6 +197,21 @@ impl Grant {
     ) -> Result<Created> {
         let (rooms, named) = (&call.service.rooms, room.named());
         let list = self.0.affiliation.as_str();
+
+        let own = call.service.domain();
+        let address = named.address();
+        call.warn_of(|state| {
+            let target = address
+                .as_ref()
+                .map(|address| (address, self.0.affiliation));
+            let readings = names.iter().filter_map(|name| match name {
+                AffiliateName::Any(text) => Some((*text, name.reading(state, own, target)?)),
+                _ => None,
+            });
+            call.doubtful_names(state, readings)
+        })
+        .await;
+
         let granted = rooms.grant_affiliation(&call.caller, &named, self.0, names);
         granted.await.reword(|error| match error {
             ServiceError::Refused(Refusal::LastOwner | Refusal::TooMany(_)) => {
@@ -255,7 +270,10 @@ async fn revoke(
     let revoked = rooms.revoke_affiliation(&call.caller, &named, affiliation(list), target);
     revoked.await.reword(|error| match error {
         ServiceError::Refused(Refusal::LastOwner | Refusal::NotAffiliated(_)) => {
-            let (AffiliateName::Any(name) | AffiliateName::Group(name)) = target;
+            let name = match target {
+                AffiliateName::Any(name) | AffiliateName::Group(name) => name.to_owned(),
+                AffiliateName::Resolved(_) => target.to_string(),
+            };
             Some(NotAllowed.with("Could not delete affiliation", name))
         }
         error => room.error(error, named.display_name()),

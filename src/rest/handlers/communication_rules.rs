@@ -165,7 +165,8 @@ struct Parties {
 
 /// Check whether one user may contact another.
 ///
-/// Answers whether `from` may contact `to`, and by which rule. Blocklists and the settings of rooms are not considered.
+/// `allowed` says whether the rules let `from` contact `to`, and `blocking` whether one of them has blocked the other.
+/// Blocklists are consulted only with `privacy:read`. The settings of rooms are not considered.
 ///
 /// # Errors
 /// - `IllegalArgument`: a parameter is missing, unknown or invalid.
@@ -177,13 +178,14 @@ async fn check(call: &Call, Query(parties): Query<Parties>) -> Result<Json<Commu
         return Err(IllegalArgument.with(message, ""));
     };
     let state = call.state().await?;
-    let answer = explain(&state, call.service.domain(), from, to)?;
+    let answer = explain(&state, call.service.domain(), &call.caller, from, to)?;
     Ok(Json(CommunicationCheck {
         from: answer.from.to_string(),
         to: answer.to.to_string(),
         allowed: answer.is_allowed,
         rule: answer.rule,
-        reason: answer.reason,
+        blocking: answer.blocking,
+        reason: answer.text(),
     }))
 }
 

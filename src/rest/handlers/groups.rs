@@ -1,7 +1,7 @@
 //! Groups and the groups of a user.
 
 use hearth_base::jid::BareJid;
-use hearth_base::userref::{PathUser, path_user};
+use hearth_base::userref::{PathUser, path_user, user_reference};
 use hearth_service::Invalid;
 use hearth_service::groups::GroupInput;
 use hearth_service::suggestion::did_you_mean;
@@ -92,6 +92,8 @@ pub(super) async fn create_one(
     let name = name.ok_or_else(|| IllegalArgument.with(CREATE_FAILED, UNNAMED_RESOURCE))?;
     group.admins.get_or_insert_default();
     group.members.get_or_insert_default();
+    warn_of_unknown_members(call, &name, &group).await;
+
     let groups = &call.service.groups;
     let created = groups.create_group(&call.caller, name.clone(), input(group, sharing));
     created.await.reword(|error| match error {
@@ -137,6 +139,8 @@ pub(super) async fn update_one(
         }
         _ => {}
     }
+    warn_of_unknown_members(call, name, &group).await;
+
     let groups = &call.service.groups;
     let updated = groups.update_group(&call.caller, name.into(), input(group, sharing));
     updated
@@ -315,6 +319,19 @@ fn validation_error(error: &ServiceError, message: &'static str, group: &str) ->
         }
         _ => None,
     }
+}
+
+/// COMPAT(openfire): a member need not have an account.
+async fn warn_of_unknown_members(call: &Call, name: &str, group: &Entity) {
+    let own = call.service.domain();
+    call.warn_of(|state| {
+        let stored = state.groups.get(name);
+        let listed = group.admins.iter().chain(&group.members).flatten();
+        let jids = listed.filter_map(|text| user_reference(text, own).ok());
+        let new = jids.filter(|jid| stored.is_none_or(|group| group.role(jid).is_none()));
+        Vec::from_iter(call.unknown_users(state, new.filter_map(|jid| jid.local_user(own))))
+    })
+    .await;
 }
 
 fn input(group: Entity, sharing: Option<Sharing>) -> GroupInput {

@@ -1,5 +1,7 @@
 //! Invitations to a chat room.
 
+use hearth_service::rooms::AffiliateName;
+
 use super::prelude::*;
 use super::rooms::lookup::{JidOrName, RoomPath, item};
 use crate::entities::{Invitation, Invitations};
@@ -42,6 +44,17 @@ async fn many(call: &Call, room: RoomPath, Body(body): Body<Invitations>) -> Res
     let name = named.display_name();
     let body = body.ok_or_else(|| IllegalArgument.with("Could not invite user", name))?;
     let jids = body.jids_to_invite.unwrap_or_default();
+
+    call.warn_of(|state| {
+        let reading = |text| AffiliateName::Any(text).reading(state, call.service.domain(), None);
+        call.doubtful_names(
+            state,
+            jids.iter()
+                .filter_map(|text| Some((text.as_str(), reading(text)?))),
+        )
+    })
+    .await;
+
     let sent = rooms.invite(&call.caller, &named, &jids, body.reason).await;
     sent.reword(|error| room.error(error, name))?;
     Ok(Done)

@@ -19,6 +19,7 @@ pub mod devices;
 pub mod diagnostics;
 pub mod directory;
 pub mod documents;
+pub mod explanations;
 pub mod federation;
 pub mod feed;
 pub mod files;

@@ -2,6 +2,7 @@
 
 use hearth_base::jid::BareJid;
 use hearth_service::Invalid;
+use hearth_service::names::Named;
 use hearth_service::rosters::{self, EffectiveContact, OmittedFields, contacts};
 use hearth_state::rosters::Subscription;
 
@@ -70,6 +71,14 @@ async fn create(
 ) -> Result<Created> {
     let name = owner.user.local().ok_or_else(|| unknown_owner(&owner))?;
     let mut body = body?.0.unwrap_or_default();
+
+    // COMPAT(openfire): a JID without an `@` is a domain.
+    let text = body.jid.as_deref().unwrap_or_default();
+    let contact =
+        BareJid::parse(text).map(|jid| (text, Named::of_jid(&jid, call.service.domain())));
+    call.warn_of(|state| call.doubtful_names(state, contact.iter().cloned()))
+        .await;
+
     let rosters = &call.service.rosters;
     let added = rosters.add_contact(&call.caller, name, body.jid.take(), from_entity(body));
     added.await.reword(|error| match error {

@@ -2,6 +2,7 @@
 
 use hearth_base::jid::Localpart;
 use hearth_base::scopes::Area;
+use hearth_service::names::{Directory, Named, StoredNames};
 use hearth_state::State;
 
 use super::{Call, Headers};
@@ -45,6 +46,41 @@ impl Call {
                 .iter()
                 .for_each(|warning| self.headers.warn(warning));
         }
+    }
+
+    /// Warnings about the names that a request stores, each with its text and with what the endpoint reads it as.
+    pub(crate) fn doubtful_names<'t>(
+        &self,
+        state: &State,
+        names: impl IntoIterator<Item = (&'t str, Named)>,
+    ) -> Vec<String> {
+        let own = self.service.domain();
+        let directory = StoredNames { state, own };
+        let may_know_users = self.caller.has_scope(Area::Users.read());
+
+        let mut accounts = Vec::new();
+        let mut about_domain = None;
+        for (text, named) in names {
+            match &named {
+                Named::Account(name) if !directory.has(&named) => accounts.push(name.clone()),
+                Named::Domain(domain) if about_domain.is_none() && !text.ends_with('.') => {
+                    about_domain = if may_know_users && state.users.contains(domain.as_str()) {
+                        Some(format!(
+                            "{text} is stored as a domain; the account is {domain}@{own}"
+                        ))
+                    } else {
+                        (!directory.has(&named))
+                            .then(|| format!("{text} is stored as a domain, not as a username"))
+                    };
+                }
+                _ => {}
+            }
+        }
+        Vec::from_iter(
+            self.unknown_users(state, accounts)
+                .into_iter()
+                .chain(about_domain),
+        )
     }
 
     /// A warning about those of `names` that have no account, if the caller may know that.

@@ -65,10 +65,9 @@ async fn create(
 
 /// The first distinct warnings that the rooms would get one by one.
 fn warnings(call: &Call, state: &State, service: &str, forms: &[RoomForm]) -> Vec<String> {
-    let domain = call.service.domain();
     let all = forms
         .iter()
-        .flat_map(|form| likely_mistakes(state, domain, service, form));
+        .flat_map(|form| likely_mistakes(call, state, service, form));
 
     let mut found = Vec::new();
     for warning in all {

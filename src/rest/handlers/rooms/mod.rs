@@ -5,10 +5,12 @@ pub mod documents;
 pub(super) mod lookup;
 mod wire;
 
-use hearth_base::jid::{Domain, Localpart};
+use hearth_base::jid::Localpart;
 use hearth_base::scopes::{Area, Scope};
 use hearth_service::Invalid;
+use hearth_service::names::Named;
 use hearth_service::rooms::RoomForm;
+use hearth_service::rooms::{NamedRoom, listed_reading};
 use hearth_state::State;
 use hearth_state::affiliations::Affiliate;
 use hearth_state::rooms::{AllowPm, Room};
@@ -212,7 +214,7 @@ async fn put(
 ) -> Result<Done> {
     let (rooms, service) = (&call.service.rooms, room.service.as_str());
     let name = form.shown_name().unwrap_or_default();
-    call.warn_of(|state| likely_mistakes(state, call.service.domain(), service, &form))
+    call.warn_of(|state| likely_mistakes(call, state, service, &form))
         .await;
 
     let stored = rooms.put_room(&call.caller, service, form, invite.send_invitations.0);
@@ -235,7 +237,8 @@ async fn put(
 }
 
 /// COMPAT(openfire): these mistakes are no errors.
-fn likely_mistakes(state: &State, own: &Domain, service: &str, form: &RoomForm) -> Vec<String> {
+fn likely_mistakes(call: &Call, state: &State, service: &str, form: &RoomForm) -> Vec<String> {
+    let own = call.service.domain();
     let mut found = Vec::new();
 
     if domain_of(service, own).is_some_and(|domain| state.services.get(&domain).is_none()) {
@@ -268,5 +271,21 @@ fn likely_mistakes(state: &State, own: &Domain, service: &str, form: &RoomForm) 
             "there is no group {name}, so it is stored as a user"
         ));
     }
+
+    // Clients write back the entries that they have read.
+    let stored = NamedRoom::new(service, form.name.as_deref().unwrap_or_default(), own).find(state);
+    let is_new = |named: &Named| {
+        !stored
+            .as_ref()
+            .is_ok_and(|(_, room)| room.affiliations.of(&named.affiliate(own)).is_some())
+    };
+    let users = lists.iter().flat_map(|list| &list.users);
+    let users = users.filter_map(|text| {
+        Some((
+            text.as_str(),
+            listed_reading(text, state, own).filter(is_new)?,
+        ))
+    });
+    found.extend(call.doubtful_names(state, users));
     found
 }

@@ -7,7 +7,7 @@ use hearth_base::clock::Timestamp;
 use hearth_service::rooms::{Affiliates, RoomForm};
 use hearth_state::State;
 use hearth_state::affiliations::{Affiliate, Affiliation};
-use hearth_state::rooms::{Password, Room, Settings};
+use hearth_state::rooms::{AllowPm, Password, Room, Settings};
 
 use crate::entities::{ChatRoom, Date};
 
@@ -35,7 +35,13 @@ pub(crate) fn form(room: ChatRoom) -> RoomForm {
             login_restricted_to_nickname: room.login_restricted_to_nickname,
             members_only: room.members_only,
             moderated: room.moderated,
-            ..Settings::default()
+            // The form has these in fields of its own. They are listed, so that a new switch does not compile without its field.
+            natural_name: None,
+            description: None,
+            password: None,
+            max_users: 0,
+            broadcast: Vec::new(),
+            allow_pm: AllowPm::default(),
         },
         natural_name: text(room.natural_name),
         description: text(room.description),
