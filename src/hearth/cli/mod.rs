@@ -11,6 +11,7 @@ mod edit;
 mod failure;
 mod fields;
 mod help;
+mod names;
 mod output;
 mod pagination;
 mod process;

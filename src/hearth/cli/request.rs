@@ -37,17 +37,30 @@ pub(crate) fn run(
     verb: &Verb,
     matches: &ArgMatches,
 ) -> Result<(), Failure> {
-    let last = verb.positional().pop().unwrap_or_default();
-    if !verb.many {
-        let name = text(matches, last);
-        confirm(shell, verb, matches, name.as_slice())?;
-        return run_once(shell, verb, matches, &|id| text(matches, id));
+    if verb.many {
+        return run_for_each(shell, verb, matches, |name| Ok(name.to_owned()));
     }
+
+    let name = text(matches, verb.positional().pop().unwrap_or_default());
+    confirm(shell, verb, matches, name.as_slice())?;
+    run_once(shell, verb, matches, &|id| text(matches, id))
+}
+
+/// Sends one request for each value of the last argument, in the spelling that `spell` gives it.
+pub(crate) fn run_for_each(
+    shell: &CommandContext,
+    verb: &Verb,
+    matches: &ArgMatches,
+    spell: impl Fn(&str) -> Result<String, Failure>,
+) -> Result<(), Failure> {
+    let last = verb.positional().pop().unwrap_or_default();
     let names: Vec<String> = texts(matches, last);
     confirm(shell, verb, matches, &names)?;
+
     for_each(shell, verb, &names, |name| {
+        let name = spell(name)?;
         let named = |id: &str| match id == last {
-            true => Some(name.to_owned()),
+            true => Some(name.clone()),
             false => text(matches, id),
         };
         run_once(shell, verb, matches, &named)

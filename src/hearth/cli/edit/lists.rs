@@ -4,17 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hearth_base::jid::{BareJid, Domain};
 use hearth_base::userref::{Reference, listed_name, reference, user_reference};
-use hearth_rest::handlers as api;
-use hearth_rest::routes::Endpoint;
 use hearth_service::patch::user_key;
-use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use crate::cli::Failure;
 use crate::cli::client::Client;
 use crate::cli::failure::warn;
-use crate::cli::responses::{CallerIdentity, Groups};
+use crate::cli::names::RemoteNames;
 use crate::cli::verb::JsonObject;
-use crate::cli::{Failure, request};
 
 const GROUP_AFFILIATIONS: &str = "groupAffiliations";
 const OUTCAST: &str = "outcast";
@@ -55,8 +52,8 @@ pub(crate) enum Names {
     Affiliates,
 }
 
-/// Resolves names as the `PUT` would.
-struct Resolver {
+/// Reads the entries of lists as the `PUT` would.
+struct ListReader {
     own: Domain,
     groups: BTreeSet<String>,
 }
@@ -74,7 +71,7 @@ pub(super) fn to_patch(
     let may_name_groups = replaced.iter().any(|list| {
         list.names == Names::Affiliates && names(changes, list).any(|name| !name.contains('@'))
     });
-    let Some(resolver) = Resolver::fetch(client, may_name_groups)? else {
+    let Some(reader) = ListReader::fetch(client, may_name_groups)? else {
         return Ok(None);
     };
 
@@ -82,7 +79,7 @@ pub(super) fn to_patch(
     patch.retain(|name, _| lists.iter().all(|list| list.field != name));
     let mut patch = Value::Object(patch);
     for list in &replaced {
-        for (object, key) in resolver.stored(current, list) {
+        for (object, key) in reader.stored(current, list) {
             patch[object][key] = Value::Null;
         }
     }
@@ -92,12 +89,12 @@ pub(super) fn to_patch(
     for list in replaced {
         let higher = kept.iter().filter(|other| outranks(other, list));
         let higher = BTreeMap::from_iter(higher.flat_map(|other| {
-            let entries = resolver.stored(current, other).into_iter();
+            let entries = reader.stored(current, other).into_iter();
             entries.map(|entry| (entry, other.field))
         }));
 
         for name in names(changes, list) {
-            let Some(entry) = resolver.typed(name, list) else {
+            let Some(entry) = reader.typed(name, list) else {
                 return Ok(None);
             };
 
@@ -109,6 +106,11 @@ pub(super) fn to_patch(
                 )),
                 None => {
                     let (object, key) = &entry;
+                    let is_new = || !reader.stored(current, list).contains(&entry);
+                    if key.starts_with('@') && !name.ends_with('.') && is_new() {
+                        warn(&format!("{name} is stored as a domain, not as a username"));
+                    }
+
                     patch[object][key] = list.value.map_or(Value::Bool(true), Value::from);
                     assigned.insert(entry, list.field);
                 }
@@ -135,35 +137,21 @@ fn outranks(one: &KeyedList, other: &KeyedList) -> bool {
         .is_some_and(|(one, other)| one < other)
 }
 
-/// `None` if the caller may not call the endpoint, or the node does not have it.
-fn read_if_allowed<T: DeserializeOwned>(
-    client: &Client,
-    endpoint: &Endpoint,
-) -> Result<Option<T>, Failure> {
-    let response = client.send(&request::to(endpoint))?;
-    match response.status() {
-        403 | 404 => Ok(None),
-        _ => response.success()?.json().map(Some),
-    }
-}
-
-impl Resolver {
+impl ListReader {
     /// `None` at a node of release 0.5, or if the caller may not list the groups that are needed.
     fn fetch(client: &Client, with_groups: bool) -> Result<Option<Self>, Failure> {
-        let identity = read_if_allowed::<CallerIdentity>(client, &api::permissions::WHOAMI)?;
-        let Some(domain) = identity.and_then(|identity| identity.domain) else {
+        let Some(names) = RemoteNames::connect(client)? else {
             return Ok(None);
         };
-        let own = Domain::parse(&domain)?;
 
-        let mut groups = BTreeSet::new();
-        if with_groups {
-            let Some(listing) = read_if_allowed::<Groups>(client, &api::groups::LIST)? else {
-                return Ok(None);
-            };
-            groups.extend(listing.groups.into_iter().map(|group| group.name));
-        }
-        Ok(Some(Self { own, groups }))
+        let groups = match with_groups {
+            true => names.groups()?.cloned(),
+            false => Some(BTreeSet::new()),
+        };
+        Ok(groups.map(|groups| Self {
+            own: names.own,
+            groups,
+        }))
     }
 
     /// The object and the key of each entry that a response lists.

@@ -28,6 +28,8 @@ pub(crate) struct Edit {
     pub patch: Option<&'static Endpoint>,
     /// The lists of the `PUT` that are objects in a patch.
     pub lists: &'static [KeyedList],
+    /// Replaces the names in the options with their [exact spellings](super::names).
+    pub resolve: fn(&CommandContext, &mut JsonObject) -> Result<(), Failure>,
     /// Adds to the merged body what only the `PUT` needs.
     pub complete: fn(&mut JsonObject),
 }
@@ -40,6 +42,7 @@ impl Edit {
             current,
             patch: None,
             lists: &[],
+            resolve: |_, _| Ok(()),
             complete: |_| {},
         }
     }
@@ -72,7 +75,7 @@ pub(crate) fn send(
 ) -> Result<ApiResponse, Failure> {
     // A pipe or a prompt can be read only once.
     let file = EntityFile::read(matches)?.map(|file| file.fields(verb));
-    let run = Run {
+    let mut run = Run {
         file: file.transpose()?.flatten(),
         changes: body::changes(verb, matches)?,
         shell,
@@ -84,6 +87,7 @@ pub(crate) fn send(
     if let Some(file) = &run.file {
         body::warn_of_overrides(file, &run.changes);
     }
+    (edit.resolve)(shell, &mut run.changes)?;
 
     let mut patch = edit.patch.filter(|_| run.file.is_none());
     let mut refused_tags = Vec::new();

@@ -5,7 +5,8 @@ use clap::builder::{PossibleValuesParser, StringValueParser, TypedValueParser};
 use hearth_base::jid::Localpart;
 use hearth_rest::error::ErrorKind;
 use hearth_rest::handlers as api;
-use hearth_state::rooms::AllowPm;
+use hearth_service::names::Field;
+use hearth_state::rooms::{AllowPm, RoomOrigin, SETTINGS, Setting, SettingKind, Settings};
 use serde_json::Value;
 use ureq::http::header;
 
@@ -13,6 +14,7 @@ use super::{Resource, affiliations, messages};
 use crate::cli::body::{self, EntityFile};
 use crate::cli::edit::{self, CurrentEntity, Edit, KeyedList, Names};
 use crate::cli::failure::{is_error, status_of, warn};
+use crate::cli::names::Resolver;
 use crate::cli::request::{self, text};
 use crate::cli::responses::RoomResults;
 use crate::cli::shell::CommandContext;
@@ -26,10 +28,8 @@ pub(crate) static CHAT_ROOMS: Resource = Resource {
     verbs: VERBS,
 };
 
-/// The settings of a room that a client creates. The API's defaults would make a hidden, temporary
-/// room.
-const NEW_ROOM_DEFAULTS: &str = r#"{"persistent": true, "publicRoom": true, "canChangeNickname": true,
-"broadcastPresenceRoles": ["moderator", "participant", "visitor"]}"#;
+/// The lists that take accounts, domains and groups.
+const AFFILIATE_LISTS: [&str; 4] = ["owners", "admins", "members", "outcasts"];
 
 /// The server sets them.
 const DATES: &[&str] = &["/creationDate", "/modificationDate"];
@@ -55,7 +55,6 @@ static VERBS: &[Verb] = &[
     .without(DATES)
     .named(&["/roomName"])
     .overrides(&[ALLOW_PM])
-    .form(BodySource::Filled(NEW_ROOM_DEFAULTS))
     .run(create),
     verb(
         "create-many",
@@ -240,6 +239,7 @@ static EDIT: Edit = Edit {
             Names::Groups,
         ),
     ],
+    resolve,
     complete: body::require_groups,
     ..Edit::new(current)
 };
@@ -267,10 +267,55 @@ fn require_same_name(_: &mut JsonObject, matches: &ArgMatches) -> Result<(), Fai
     }
 }
 
+fn resolve(shell: &CommandContext, room: &mut JsonObject) -> Result<(), Failure> {
+    let resolver = Resolver::new(&shell.client, Field::Affiliate);
+    let lists = room
+        .iter_mut()
+        .filter(|(name, _)| AFFILIATE_LISTS.contains(&name.as_str()));
+
+    for entry in lists.filter_map(|(_, list)| list.as_array_mut()).flatten() {
+        if let Value::String(name) = entry {
+            *name = resolver.to_store(name)?;
+        }
+    }
+    Ok(())
+}
+
+/// The API's own defaults would make a hidden, temporary room.
+fn new_room() -> JsonObject {
+    let initial = Settings::initial(RoomOrigin::Document);
+    let value = |setting: &Setting| match &setting.kind {
+        SettingKind::Switch(switch) => Some((switch.get)(&initial).into()),
+        SettingKind::Broadcast => Some(Value::from_iter(
+            initial.broadcast.iter().map(|role| role.as_str()),
+        )),
+        SettingKind::Title
+        | SettingKind::Description
+        | SettingKind::Password
+        | SettingKind::MaxUsers
+        | SettingKind::AllowPm => None,
+    };
+
+    let fields = SETTINGS
+        .iter()
+        .filter_map(|setting| Some((setting.name.to_owned(), value(setting)?)));
+    fields.collect()
+}
+
 /// Fails if the room exists. `POST` would replace it, which nobody expects of `create`.
 fn create(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let mut room = body::fields(verb, matches, EntityFile::read(matches)?.as_ref())?;
+    let file = EntityFile::read(matches)?;
+    let mut room = body::fields(verb, matches, file.as_ref())?;
+    if file.is_none() {
+        room = body::merged(new_room(), &room);
+    }
+
+    // The names in a file are in the API's own notation.
+    let mut options = body::changes(verb, matches)?;
+    resolve(shell, &mut options)?;
+    room.extend(options);
     body::require_groups(&mut room);
+
     let name = room
         .get("roomName")
         .and_then(Value::as_str)

@@ -3,10 +3,12 @@
 use clap::builder::{StringValueParser, TypedValueParser};
 use clap::{Arg, ArgMatches};
 use hearth_rest::handlers as api;
+use hearth_service::explain::{Decision, UserExplanation};
 
 use super::{Resource, csv_import, permissions, personal};
 use crate::cli::arguments::FILE;
 use crate::cli::edit::{self, CurrentEntity, Edit};
+use crate::cli::output::sanitize;
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{BodySource, ConfirmPolicy, JsonObject, Override, Verb, verb};
 use crate::cli::{Failure, prompt, request};
@@ -32,6 +34,12 @@ static VERBS: &[Verb] = &[
             ("LOCKED", "locked"),
         ]),
     verb("show", "Show a user", &api::user_search::GET).also(&[&api::users::GET]),
+    verb(
+        "explain",
+        "Explain whether a user can log in, join a room or reach an address",
+        &api::explanations::GET,
+    )
+    .run(explain),
     verb("create", "Create a user", &api::users::CREATE)
         .overrides(&[("/username", escaped_username), PROPERTIES])
         .named(&["/username"])
@@ -166,6 +174,29 @@ const PROPERTIES: Override = ("/properties", |arg| {
 
 pub(super) fn escaped_username(arg: Arg) -> Arg {
     arg.value_parser(StringValueParser::new().map(request::stored_username))
+}
+
+fn explain(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let describe = |answer: &UserExplanation| {
+        let decisions = [
+            ("Login", Some(&answer.login)),
+            ("Room", answer.room.as_ref()),
+            ("Contact", answer.contact.as_ref()),
+        ];
+        let lines = decisions.into_iter().filter_map(|(topic, decision)| {
+            let Decision {
+                allowed, reason, ..
+            } = decision?;
+            let verdict = if *allowed { "allowed" } else { "denied" };
+            Some(format!("{topic}: {verdict}. {}", sanitize(reason)))
+        });
+
+        let failures = Some(answer.failed_logins).filter(|count| *count > 0);
+        let failures =
+            failures.map(|count| format!("Failed logins that count towards the throttle: {count}"));
+        Vec::from_iter(lines.chain(failures)).join("\n")
+    };
+    request::report(shell, verb, matches, describe).map(drop)
 }
 
 fn prompt_for_password(body: &mut JsonObject, matches: &ArgMatches) -> Result<(), Failure> {
