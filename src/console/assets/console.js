@@ -142,9 +142,22 @@ function watch() {
   source.addEventListener("static", rest);
   source.addEventListener("out", () => {
     rest();
-    location.reload();
+    if (!hasInput) return location.reload();
+    paused = true;
+    $("said")?.replaceChildren(notice("Your session has ended. Submit the form to log in again; what you have typed is kept, except passwords."));
   });
   expectEvent();
+}
+
+// A reload would lose what was typed.
+let hasInput = false;
+document.addEventListener("input", (event) => (hasInput ||= event.target.form?.method === "post"));
+
+function notice(text) {
+  const note = document.createElement("p");
+  note.className = "notice";
+  note.append(text);
+  return note;
 }
 
 // Behind a load balancer, a ready node answers the probe. An ordinary request then moves this browser to one.
@@ -182,12 +195,11 @@ function reconnect(reason) {
 function showDisconnected(reason) {
   if ($("connection")) return;
   const since = exactTime(lastContact);
-  const notice = document.createElement("p");
-  notice.id = "connection";
-  notice.className = "notice bad";
-  notice.setAttribute("role", "alert");
-  notice.textContent = `${reason} No updates since ${since}, so this page may be out of date. Reconnecting…`;
-  $("main").prepend(notice);
+  const note = notice(`${reason} No updates since ${since}, so this page may be out of date. Reconnecting…`);
+  note.id = "connection";
+  note.classList.add("bad");
+  note.setAttribute("role", "alert");
+  $("main").prepend(note);
   const headline = document.querySelector("#verdict h1");
   if (!headline) return;
   headline.children[0].className = "dot quiet";
@@ -235,23 +247,25 @@ addEventListener("pageshow", () => {
   history.replaceState(null, "");
 });
 
-// Warns before the session expires.
-const ends = Number(body.dataset.ends);
-if (ends) {
-  const warn = () => {
-    const left = ends - Date.now();
-    if (left > 120000) return setTimeout(warn, Math.min(left - 120000, 2 ** 31 - 1));
-    const note = document.createElement("p");
-    note.className = "notice";
-    note.append("Your session expires in two minutes. ");
-    const stay = document.createElement("a");
-    stay.href = location.href;
-    stay.textContent = "Stay logged in";
-    note.append(stay);
-    $("said")?.append(note);
+// Warns before the session expires. A request extends it, and the page that it returns has the new expiry.
+function warnOfExpiry(ends) {
+  const left = ends - Date.now();
+  if (left > 120000) return setTimeout(warnOfExpiry, Math.min(left - 120000, 2 ** 31 - 1), ends);
+
+  const note = notice("Your session expires in two minutes. ");
+  const stay = document.createElement("button");
+  stay.textContent = "Stay logged in";
+  stay.onclick = async () => {
+    const page = new DOMParser().parseFromString(await (await fetch("about")).text(), "text/html");
+    const extended = Number(page.body.dataset.ends);
+    if (!(extended > ends)) return note.replaceChildren("The session cannot be extended. Submitting a form leads to the login, and back to it.");
+    note.remove();
+    warnOfExpiry(extended);
   };
-  warn();
+  note.append(stay);
+  $("said")?.append(note);
 }
+if (Number(body.dataset.ends)) warnOfExpiry(Number(body.dataset.ends));
 
 // The "select all" checkbox of a table.
 for (const all of document.querySelectorAll("input[data-all]")) {

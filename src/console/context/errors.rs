@@ -3,6 +3,8 @@
 use actix_web::http::StatusCode;
 use hearth_base::ids;
 use hearth_service::cluster::Unavailable;
+use hearth_service::manifest::ManifestError;
+use hearth_service::names::Field;
 use hearth_service::{Invalid, ServiceError};
 use hearth_state::Refusal;
 use hearth_state::atomic::AdminLockout;
@@ -15,6 +17,16 @@ pub(crate) struct PageError {
     pub is_uncertain: bool,
     /// Set if the form would succeed once the viewer confirms this.
     pub lockout: Option<AdminLockout>,
+    /// Set if the form would succeed once the viewer confirms or corrects this.
+    pub unknown_name: Option<Box<UnknownName>>,
+}
+
+/// A typed name that nothing has.
+#[derive(Clone, Debug)]
+pub(crate) struct UnknownName {
+    /// The field of the form.
+    pub input: &'static str,
+    pub field: Field,
 }
 
 pub(crate) type Result<T> = std::result::Result<T, PageError>;
@@ -26,6 +38,7 @@ impl PageError {
             text: text.into(),
             is_uncertain: false,
             lockout: None,
+            unknown_name: None,
         }
     }
 
@@ -83,6 +96,28 @@ impl From<ServiceError> for PageError {
                 "Nothing was changed: this node is too busy. Try again in a moment.",
             ),
             ServiceError::Internal(reason) => internal(&reason),
+        }
+    }
+}
+
+impl From<ManifestError> for PageError {
+    fn from(error: ManifestError) -> Self {
+        match error {
+            ManifestError::Whole(error) => error.into(),
+            ManifestError::Items { errors, .. } => match errors.into_iter().next() {
+                Some(first) => first.error.into(),
+                None => internal("a manifest was refused without an error"),
+            },
+            ManifestError::Interrupted {
+                error,
+                applied,
+                parts,
+            } => {
+                let text = format!(
+                    "Only {applied} of the {parts} parts of this change were applied: {error}."
+                );
+                Self::new(StatusCode::SERVICE_UNAVAILABLE, text)
+            }
         }
     }
 }

@@ -69,6 +69,11 @@ impl Fields {
         self.find(name).is_some()
     }
 
+    /// The fields that say which object a page is about, and which of its tabs is open.
+    pub(crate) fn subject(&self) -> [(&str, &str); 4] {
+        ["service", "name", "key", "tab"].map(|name| (name, self.get(name)))
+    }
+
     /// Reads a form body of at most `max_bytes` bytes.
     pub(crate) async fn read(
         payload: Payload,

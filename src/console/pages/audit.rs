@@ -1,8 +1,11 @@
 //! The audit log page, and the history tab of users, rooms, groups and settings.
 
 use actix_web::http::StatusCode;
-use hearth_service::audit::Search;
+use hearth_base::jid::Localpart;
+use hearth_service::audit::{Search, Topic};
+use hearth_service::shared_bookmarks::parse_room;
 use hearth_state::audit::Entry;
+use hearth_state::rooms::Address;
 use maud::{Markup, html};
 
 use crate::context::call::Call;
@@ -10,7 +13,7 @@ use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 use crate::ui::format::{count, number, time};
-use crate::ui::names::{self, shown};
+use crate::ui::names::shown;
 use crate::ui::period::Bounds;
 
 /// Entries per page.
@@ -23,18 +26,12 @@ const UNFOLDED_LINES: usize = 8;
 const UNCHANGED_PROFILE: &str = "set name = (unchanged), email = (unchanged), ";
 
 pub(crate) async fn show(call: &Call) -> Result<PageContent> {
-    let text = |name: &str| {
-        let typed = call.query.get(name).trim();
-        let is_group = name == "about" && call.state.groups.get(typed).is_some();
-        let user = names::stored_user(call, typed).filter(|user| user.contains('\\') && !is_group);
-        user.unwrap_or_else(|| typed.to_owned())
-    };
     let period = Bounds::read(&call.query)?;
     let wanted = Search {
         from: period.from.map(|from| from.0),
         to: period.to.map(|to| to.0),
-        by: text("by"),
-        about: text("about"),
+        by: call.search_term(call.query.get("by")),
+        about: requested_topics(call)?,
         before: call.query.get("before").parse().unwrap_or(0),
         ..Search::default()
     };
@@ -45,15 +42,17 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         .search(&call.state, wanted, PAGE_SIZE)
         .await?;
     let next = end.to_string();
-    let filters = [
-        ("by", call.query.get("by")),
-        ("about", call.query.get("about")),
-    ];
+    let filters = ["by", "about", "user", "room"].map(|name| (name, call.query.get(name)));
+    let subject = ["user", "room"]
+        .into_iter()
+        .find_map(|kind| Some((kind, call.query.optional(kind)?)));
     let main = html! {
         h1 { "Audit log " small { (call.value("last", format!("{} entries", number(count)))) } }
+        @if let Some((kind, name)) = subject { p { "Only entries about the " (kind) " " b { (shown(name)) } ". " a href="audit" { "Show all entries" } } }
         form.filters action="audit" role="search" aria-label="This list" {
+            @if let Some((kind, name)) = subject { input type="hidden" name=(kind) value=(name); }
             div { label for="by" { "Actor" } input id="by" type="text" name="by" value=(call.query.get("by")) autocomplete="off" autocapitalize="none"; }
-            div { label for="about" { "User, room, group or setting" } input id="about" type="text" name="about" value=(call.query.get("about")) autocomplete="off" autocapitalize="none"; }
+            @if subject.is_none() { div { label for="about" { "User, room, group or setting" } input id="about" type="text" name="about" value=(call.query.get("about")) autocomplete="off" autocapitalize="none"; } }
             (period.date_fields())
             button { "Search" }
         }
@@ -68,6 +67,38 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         }
     };
     Ok(PageContent::new("Audit log", main))
+}
+
+/// `user` and `room` select the history of exactly that one. `about` finds whatever its text can mean.
+fn requested_topics(call: &Call) -> Result<Vec<Topic>> {
+    let own = call.service().domain();
+    let account = |typed: &str| Topic::account(&call.state, &call.existing_account(typed).ok()?);
+    let room = |typed: &str| {
+        parse_room(typed, own)
+            .ok()
+            .map(|address| Topic::room(&call.state, address))
+    };
+
+    if let Some(name) = call.query.optional("user") {
+        return Ok(vec![
+            account(name).ok_or_else(|| PageError::not_found("user", name))?,
+        ]);
+    }
+    if let Some(name) = call.query.optional("room") {
+        return Ok(vec![
+            room(name).ok_or_else(|| PageError::not_found("room", name))?,
+        ]);
+    }
+
+    let Some(typed) = call.query.optional("about").map(str::trim) else {
+        return Ok(Vec::new());
+    };
+    let words = [typed.to_owned(), call.search_term(typed)].map(Topic::Text);
+    Ok(words
+        .into_iter()
+        .chain(account(typed))
+        .chain(room(typed))
+        .collect())
 }
 
 /// Renders entries with all their details.
@@ -89,7 +120,7 @@ fn table(call: &Call, entries: &[Entry]) -> Markup {
 }
 
 /// The entry's old and new values, or its details if it has none.
-fn changes(entry: &Entry) -> Markup {
+pub(crate) fn changes(entry: &Entry) -> Markup {
     let details = entry.text.details.as_deref().unwrap_or_default();
     let text = entry.text.changes.as_deref().unwrap_or(details);
     let lines = text
@@ -109,24 +140,41 @@ fn changes(entry: &Entry) -> Markup {
     }
 }
 
-/// The recent audit entries about a user, room, group or setting.
+/// The recent audit entries whose text has the name of a group or a setting.
 pub(crate) async fn history_of(call: &Call, name: &str) -> Result<Markup> {
+    history(call, Topic::Text(name.to_owned()), ("about", name)).await
+}
+
+pub(crate) async fn history_of_user(call: &Call, name: &Localpart) -> Result<Markup> {
+    let topic =
+        Topic::account(&call.state, name).ok_or_else(|| PageError::not_found("user", name))?;
+    history(call, topic, ("user", name)).await
+}
+
+pub(crate) async fn history_of_room(call: &Call, address: &Address) -> Result<Markup> {
+    history(
+        call,
+        Topic::room(&call.state, address.clone()),
+        ("room", &address.jid()),
+    )
+    .await
+}
+
+async fn history(call: &Call, topic: Topic, filter: (&str, &str)) -> Result<Markup> {
     let wanted = Search {
-        about: name.to_owned(),
+        about: vec![topic],
         ..Search::default()
     };
-    let (entries, _) = call
+    let (entries, end) = call
         .service()
         .audit
         .search(&call.state, wanted, HISTORY_SIZE)
         .await?;
+
+    let has_older = end > call.state.audit.first();
     Ok(html! {
-        @if entries.is_empty() {
-            p.empty { "No recent changes by administrators." }
-        } @else {
-            (table(call, &entries))
-            p.more { a href=(link("audit", &[("about", name)])) { "Show all in the audit log" } }
-        }
+        @if entries.is_empty() { p.empty { "No recent changes by administrators." } } @else { (table(call, &entries)) }
+        @if has_older || !entries.is_empty() { p.more { a href=(link("audit", &[filter])) { "Show all in the audit log" } } }
     })
 }
 

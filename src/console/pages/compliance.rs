@@ -117,7 +117,7 @@ fn criteria(call: &Call) -> SearchCriteria {
         let typed = call.form.get(field).split(',').map(str::trim);
         typed
             .filter(|name| !name.is_empty())
-            .map(|name| names::stored(call, name))
+            .map(|name| call.search_term(name))
             .collect()
     };
     SearchCriteria {

@@ -19,6 +19,7 @@ use super::table::SITE;
 use crate::context::call::{Call, VIA};
 use crate::context::errors::PageError;
 use crate::http::cookies::Cookie;
+use crate::http::draft;
 use crate::http::fields::{Fields, link};
 use crate::http::headers::{html, redirect, response};
 use crate::http::origin::{self, Client};
@@ -26,8 +27,9 @@ use crate::state::Console;
 use crate::ui::layout::{self, error_page};
 use crate::ui::names;
 
-/// The maximum size of the login form, in bytes.
-const MAX_FORM_SIZE: usize = 8 * 1024;
+/// The maximum size of the login form, in bytes. It can hold a [`draft`].
+const MAX_FORM_SIZE: usize = 2 * draft::MAX_FORM_BYTES;
+const DRAFT_FIELD: &str = "draft";
 
 /// Redirects to the login page, which returns to the requested page afterwards.
 pub(crate) fn redirect_to_login(
@@ -56,6 +58,28 @@ pub(crate) fn redirect_to_login(
     let has_ended = had_login && name != SELF_SERVICE_PAGE;
     let reason = if has_ended { "ended" } else { "" };
     redirect(&link("login", &[("to", &to), ("why", reason)])).finish()
+}
+
+/// The login page in response to a form of the page `page`, which is shown again after the login.
+pub(crate) fn keep_form(
+    service: &Service,
+    request: &HttpRequest,
+    client: &Client,
+    page: &str,
+    form: &Fields,
+) -> HttpResponse {
+    let to = link(page, &form.subject());
+    let draft = Some(draft::encode(&service.local(), form))
+        .filter(|draft| draft.len() < MAX_FORM_SIZE / 4 * 3);
+
+    let message = html! {
+        p.notice { "Your session has ended, so nothing was saved. Log in to return to the form." }
+    };
+    let login = LoginPage {
+        draft: draft.as_deref().unwrap_or_default(),
+        ..LoginPage::new(service, request, client, &to)
+    };
+    login.render(StatusCode::UNAUTHORIZED, "", message)
 }
 
 /// Reloads the page. A cross-site link does not send the `SameSite=Strict` cookie, but the reload
@@ -91,6 +115,8 @@ pub(super) struct LoginPage<'p> {
     theme: String,
     /// The page to show after the login.
     to: &'p str,
+    /// The form to show on that page; empty if there is none.
+    draft: &'p str,
     /// Where single sign-on starts, if it is configured.
     sso_url: Option<String>,
 }
@@ -106,6 +132,7 @@ impl<'p> LoginPage<'p> {
         Self {
             theme: theme(request, client),
             to,
+            draft: "",
             sso_url: settings.map(|settings| link(&settings.login_url(), &[("to", to)])),
         }
     }
@@ -133,6 +160,7 @@ impl<'p> LoginPage<'p> {
                     @if !has_sso || self.to != SELF_SERVICE_PAGE {
                         form method="post" action="login" {
                             input type="hidden" name="to" value=(self.to);
+                            @if !self.draft.is_empty() { input type="hidden" name=(DRAFT_FIELD) value=(self.draft); }
                             label for="name" { "Username" }
                             input id="name" name="name" value=(name) required autocomplete="username" autocapitalize="none" spellcheck="false" autofocus[name.is_empty() && !has_sso];
                             label for="password" { "Password" }
@@ -151,33 +179,47 @@ impl<'p> LoginPage<'p> {
     }
 }
 
-/// Handles the login form.
+/// A login that has begun.
+pub(crate) struct NewLogin {
+    /// It is always a new one, to prevent session fixation.
+    pub token: String,
+    /// The page to show.
+    pub to: String,
+    pub draft: Option<Fields>,
+}
+
+/// Handles the login form. The error is the response to a failure.
 pub(crate) async fn submit(
     console: &Arc<Console>,
     request: &HttpRequest,
     payload: Payload,
     client: &Client,
-) -> HttpResponse {
+) -> Result<NewLogin, HttpResponse> {
     if !origin::is_same_origin(&console.service, request) {
-        return error_page(StatusCode::FORBIDDEN, origin::refusal(request));
+        return Err(error_page(StatusCode::FORBIDDEN, origin::refusal(request)));
     }
 
     let timeout = console.service.config().limits.request_timeout();
     let Some(form) = Fields::read(payload, MAX_FORM_SIZE, timeout).await else {
-        return error_page(StatusCode::BAD_REQUEST, "This form cannot be read.");
+        return Err(error_page(
+            StatusCode::BAD_REQUEST,
+            "This form cannot be read.",
+        ));
     };
 
-    match console.log_in(&form, client).await {
-        // Always issue a new token, to prevent session fixation.
-        Ok(token) => redirect(safe_redirect_path(form.get("to")))
-            .append_header((
-                header::SET_COOKIE,
-                Cookie::Login.set(&token, client.is_secure, None),
-            ))
-            .finish(),
-        Err(fault) => LoginPage::new(&console.service, request, client, form.get("to"))
-            .failed(&fault, form.get("name")),
-    }
+    let token = console.log_in(&form, client).await.map_err(|fault| {
+        let again = LoginPage {
+            draft: form.get(DRAFT_FIELD),
+            ..LoginPage::new(&console.service, request, client, form.get("to"))
+        };
+        again.failed(&fault, form.get("name"))
+    })?;
+
+    Ok(NewLogin {
+        token,
+        to: safe_redirect_path(form.get("to")).to_owned(),
+        draft: draft::decode(form.get(DRAFT_FIELD)),
+    })
 }
 
 /// Restricts the redirect after login to console pages, to prevent an open redirect.

@@ -13,6 +13,7 @@ use crate::context::content::PageContent;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 use crate::pages::compliance;
+use crate::pages::rooms::moderation;
 use crate::ui::format::time;
 use crate::ui::names::{self, shown};
 
@@ -27,7 +28,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let (name, caller) = (call.query.get(field), call.caller());
     let [with, text, after] = ["with", "text", "after"].map(|key| call.query.get(key).trim());
     let archive = &call.service().archive;
-    let contact = (!with.is_empty()).then(|| archive.contact(with));
+    let contact = (!with.is_empty()).then(|| archive.contact(&call.search_term(with)));
     let query = Query {
         with: contact.transpose().map_err(ServiceError::from)?,
         text: TextFilter::parse(text).map_err(ServiceError::from)?,
@@ -43,9 +44,9 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         }
         _ => None,
     };
-    let criterion = match owner {
-        Owner::User(_) => "participants",
-        Owner::Room(..) => "rooms",
+    let (criterion, room) = match &owner {
+        Owner::User(_) => ("participants", None),
+        Owner::Room(jid, _) => ("rooms", Some(jid.clone())),
     };
     let cursor = Some(after).filter(|after| !after.is_empty());
     let page = archive.read_messages(&caller, owner, query, cursor).await?;
@@ -68,7 +69,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
             Some(Err(error)) => p.hint { "The conversations cannot be listed: " (error) },
             _ => {},
         }
-        @if page.messages.is_empty() { p.empty { "No messages found." } } @else { (table(&page.messages)) }
+        @if page.messages.is_empty() { p.empty { "No messages found." } } @else { (table(call, room.as_ref(), &page.messages)) }
         nav.more aria-label="More" {
             @if cursor.is_some() { a href=(link(PAGE, &filters)) { "Newest" } }
             @if let Some(next) = &page.next { a href=(link(PAGE, &[filters.as_slice(), &[("after", next)]].concat())) rel="next" { "Older messages" } }
@@ -110,10 +111,12 @@ fn conversation_links(user: &str, conversations: &[Conversation]) -> Markup {
     }
 }
 
-fn table(messages: &[ChatMessage]) -> Markup {
+fn table(call: &Call, room: Option<&BareJid>, messages: &[ChatMessage]) -> Markup {
+    let moderated = room.filter(|_| moderation::may_remove(call));
+
     html! {
         div.scroll { table {
-            thead { tr { th { "Time" } th { "From" } th.less { "To" } th { "Message" } } }
+            thead { tr { th { "Time" } th { "From" } th.less { "To" } th { "Message" } @if moderated.is_some() { th { span.unseen { "Actions" } } } } }
             tbody { @for message in messages {
                 tr {
                     td.time { (time(message.time.0)) }
@@ -126,6 +129,7 @@ fn table(messages: &[ChatMessage]) -> Markup {
                     @if message.retracted { td.quiet { "Removed" } }
                     @else if message.encrypted { td.quiet { "Encrypted" } }
                     @else { td.message dir="auto" { (message.body.as_deref().unwrap_or_default()) } }
+                    @if let Some(room) = moderated { td { @if !message.retracted { (moderation::remove_button(call, room, &message.id)) } } }
                 }
             } }
         } }

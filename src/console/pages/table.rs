@@ -89,6 +89,9 @@ const ACCOUNTS: Group = Group {
                     ("release", write(Area::Keys)),
                     ("erase", write(Area::Privacy)),
                     ("join", write(Area::Groups)),
+                    ("leave", write(Area::Groups)),
+                    ("restore-membership", write(Area::Groups)),
+                    ("sign-out", write(Area::Sessions)),
                     ("unpublish", write(Area::PubSub)),
                     ("end-device", write(Area::Sessions)),
                     ("end-devices", write(Area::Sessions)),
@@ -144,8 +147,10 @@ const CHAT: Group = Group {
                 page!("rooms", read(Area::Rooms); rooms::list::show),
                 page!("new-room", write(Area::Rooms); rooms::list::new, rooms::list::create)
                     .searchable("New room", "Create or add a chat room"),
-                page!("room", read(Area::Rooms); room::show, room::act)
-                    .actions_require(&[("remove-picture", write(Area::PubSub))]),
+                page!("room", read(Area::Rooms); room::show, room::act).actions_require(&[
+                    ("remove-picture", write(Area::PubSub)),
+                    ("remove-message", write(Area::Chat)),
+                ]),
             ],
         ),
         Entry::new(
@@ -326,7 +331,7 @@ const SERVER: Group = Group {
         ),
         Entry::new(
             "Backup and export",
-            "Download, schedule and restore backups, and export all data",
+            "Download, schedule and restore backups, undelete an account, a group or a room, and export all data",
             &[page!("backup", read(Area::Backup); backup::show).forms_require(read(Area::Backup))],
         ),
         Entry::new(

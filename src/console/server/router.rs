@@ -21,7 +21,7 @@ use crate::context::site::Page;
 use crate::http::cookies::Cookie;
 use crate::http::headers::{redirect, response};
 use crate::http::origin::{self, Client};
-use crate::pages::cluster::{backup, import};
+use crate::pages::cluster::backup;
 use crate::pages::table::SITE;
 use crate::pages::{app_passwords, avatar, compliance, login, sso};
 use crate::state::Console;
@@ -183,7 +183,10 @@ impl Console {
             Route::Asset(asset) => asset.response(),
             Route::Login if is_form => {
                 let _authentication = trace::phase(Phase::Authentication);
-                login::submit(self, &request, payload, &client).await
+                match login::submit(self, &request, payload, &client).await {
+                    Ok(login) => dispatch::after_login(self, login, &request, &client).await,
+                    Err(refused) => refused,
+                }
             }
             Route::Login => login::show(&self.service, &request, &client),
             Route::SsoLogin | Route::SsoCallback if *request.method() != Method::GET => {
@@ -215,18 +218,17 @@ impl Console {
         payload: Payload,
         client: Client,
     ) -> HttpResponse {
+        let is_form = *request.method() == Method::POST;
         let Some(call) = Call::of(self, &request, &client).await else {
-            if request.path().strip_prefix(BASE) == Some("import")
-                && let Some(status) = import::status_page(&self.import, &request, &client)
-            {
-                return status;
-            }
             return match target {
                 Route::Live => live::logged_out(),
-                _ => login::redirect_to_login(&self.service, &request, &client),
+                Route::Page(page) if is_form => {
+                    dispatch::keep_form(self, page, &request, payload, &client).await
+                }
+                _ => dispatch::without_login(self, &request, &client),
             };
         };
-        let is_form = *request.method() == Method::POST;
+
         match target {
             Route::Live if !is_form => live::stream(call),
             Route::Avatar if !is_form => avatar::response(&call).await,
@@ -253,7 +255,12 @@ impl Console {
                         "The server is busy. Try again.",
                     );
                 };
-                let call = match dispatch::read_form(call, &request, payload).await {
+
+                let page = match target {
+                    Route::Page(page) => Some(page),
+                    _ => None,
+                };
+                let call = match dispatch::read_form(call, page, &request, payload, &client).await {
                     Ok(call) => call,
                     Err(refused) => return refused,
                 };

@@ -7,7 +7,7 @@ use crate::context::call::{Call, LOCKOUT_FIELD};
 use crate::context::content::{FormOutcome, PageContent};
 
 /// The field that marks a form as confirmed.
-const CONFIRMED_FIELD: &str = "sure";
+pub(crate) const CONFIRMED_FIELD: &str = "sure";
 
 pub(crate) struct Confirmation<'q> {
     /// The action to confirm: `Remove the file tea.jpg`.
@@ -53,16 +53,14 @@ pub(crate) fn confirm_lockout(call: &Call, page: &str, lockout: AdminLockout) ->
         ),
     };
 
-    let own_fields = ["token", "id", "do", CONFIRMED_FIELD];
-    let fields = call
-        .form
-        .iter()
-        .filter(|(name, _)| !own_fields.contains(name));
     Confirmation {
         title: title.to_owned(),
         consequences: html! { p { (consequences) } },
         form: (page, call.form.get("do")),
-        fields: fields.chain([(LOCKOUT_FIELD, "yes")]).collect(),
+        fields: call
+            .submitted_fields()
+            .chain([(LOCKOUT_FIELD, "yes")])
+            .collect(),
         button: "Make the change",
         cancel_url: "./".to_owned(),
     }
@@ -70,6 +68,14 @@ pub(crate) fn confirm_lockout(call: &Call, page: &str, lockout: AdminLockout) ->
 }
 
 impl Call {
+    /// The fields of the submitted form that a question has to pass on.
+    pub(crate) fn submitted_fields(&self) -> impl Iterator<Item = (&str, &str)> {
+        let own_fields = ["token", "id", "do", CONFIRMED_FIELD];
+        self.form
+            .iter()
+            .filter(move |(name, _)| !own_fields.contains(name))
+    }
+
     /// Whether the submitted form is confirmed.
     pub(crate) fn is_confirmed(&self) -> bool {
         self.form.has(CONFIRMED_FIELD)

@@ -10,7 +10,7 @@ use super::format::{number, prose, time};
 use super::{menu, names};
 use crate::assets::{ICON, SCRIPT, STYLE};
 use crate::context::call::Call;
-use crate::context::content::{PageContent, Undo};
+use crate::context::content::{Flash, PageContent};
 use crate::http::fields::link;
 use crate::http::headers::{html, response};
 use crate::state::logins::Viewer;
@@ -19,7 +19,7 @@ const FLAME: &str = r#"<svg viewBox="0 0 20 20" fill="none" stroke="currentColor
 
 /// A flash message: the result of the previous form submission.
 pub(crate) enum Message {
-    Done { text: String, undo: Option<Undo> },
+    Done(Flash),
     Failed(String),
 }
 
@@ -156,8 +156,12 @@ pub(crate) fn serving_node(call: &Call) -> Markup {
 
 fn flash_message(call: &Call, message: Message) -> Markup {
     match message {
-        Message::Done { text, undo } => html! {
-            div.notice.done {
+        Message::Done(Flash {
+            text,
+            undo,
+            is_warning,
+        }) => html! {
+            div.notice.done[!is_warning] {
                 span { (text) }
                 @if let Some(undo) = undo {
                     @let fields: Vec<(&str, &str)> = undo.fields.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();

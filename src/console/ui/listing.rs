@@ -20,7 +20,7 @@ const RECORDS_PER_YIELD: usize = 1024;
 /// short.
 const MAX_SORT_KEY_CHARS: usize = 100;
 /// The query parameters that a list's links preserve.
-const PRESERVED_PARAMS: [&str; 5] = ["service", "name", "tab", "node", FIND];
+const PRESERVED_PARAMS: [&str; 6] = ["service", "name", "tab", "node", "in", FIND];
 /// The query parameter of the search field.
 const FIND: &str = "find";
 const SORT: &str = "sort";

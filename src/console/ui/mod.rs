@@ -12,6 +12,7 @@
 //! ldap_managed         marks for the users and groups that the directory manages
 //! chart, format        charts and sparklines; numbers, sizes and times
 //! names                usernames without their XEP-0106 escapes
+//! typed_names          reads the names in forms, and asks about unknown ones
 //! ```
 
 pub(crate) mod chart;
@@ -28,3 +29,4 @@ pub(crate) mod names;
 pub(crate) mod navigation;
 pub(crate) mod period;
 pub(crate) mod permission_form;
+pub(crate) mod typed_names;

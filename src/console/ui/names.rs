@@ -1,15 +1,19 @@
 //! Usernames as people write them: `d'artagnan` for the stored `d\27artagnan` (XEP-0106). Links and
 //! hidden form fields keep the stored name.
 
-use hearth_base::escape::{escape_node, unescape_node};
-use hearth_base::jid::{BareJid, Localpart};
+use hearth_base::escape::unescape_node;
+use hearth_base::jid::Localpart;
+use hearth_base::scopes::Area;
+use hearth_service::names::{Directory, Named};
 use hearth_service::users::lookup::SearchTerms;
 use hearth_state::State;
 use hearth_state::issuer::Issuer;
 use hearth_state::users::User;
 use maud::{Markup, html};
 
+use super::ldap_managed;
 use crate::context::call::Call;
+use crate::http::fields::link;
 
 /// The display form of a username or a bare JID. A domain contains no escape sequences.
 pub(crate) fn shown(name: &str) -> String {
@@ -41,29 +45,44 @@ pub(crate) fn matches(terms: &SearchTerms, name: &Localpart, user: &User) -> boo
 /// JID, so it is escaped only if that account exists. Invalid text is left for the caller to refuse.
 pub(crate) fn username(state: &State, typed: &str) -> String {
     let typed = typed.trim();
-    match Localpart::parse(typed).or_else(|_| Localpart::parse(&escape_node(typed))) {
-        Ok(name) if !typed.contains('@') || state.users.contains(name.as_str()) => name.to_string(),
+    match hearth_service::names::username(typed) {
+        Some(name) if !typed.contains('@') || state.users.contains(name.as_str()) => {
+            name.to_string()
+        }
         _ => typed.to_owned(),
     }
 }
 
-/// Like [`username`], if that user exists.
-pub(crate) fn stored_user(call: &Call, typed: &str) -> Option<String> {
-    let name = username(&call.state, typed);
-    call.state.users.contains(&name).then_some(name)
+/// A link to an account or a group, with a mark if it is missing or locked. Anything else is marked as what it is.
+pub(crate) fn describe(call: &Call, named: &Named) -> Markup {
+    let may_know = call.may_read(Area::Users);
+
+    html! {
+        @match named {
+            Named::Account(name) if call.state.users.contains(name) => {
+                (call.anchor(&link("user", &[("name", name)]), shown(&call.service().jid(name))))
+                @if may_know { (ldap_managed::user_tags(call, name)) }
+            }
+            Named::Account(name) => {
+                (shown(&call.service().jid(name)))
+                @if may_know && !call.names().has(named) { " " span.tag.warn { "no account" } }
+            }
+            Named::Group(name) if call.state.groups.contains(name) => {
+                (call.anchor(&link("group", &[("name", name)]), name)) " " span.tag { "group" }
+            }
+            Named::Group(name) => { (name) " " span.tag.warn { "missing group" } }
+            Named::Domain(domain) => { (domain) " " span.tag { "domain" } }
+            Named::Remote(jid) => { (shown(jid)) " " span.tag { "external" } }
+        }
+    }
 }
 
-/// The stored form of a typed username or JID. Text that is valid as it stands is not changed, and
-/// neither is text that names no user.
-pub(crate) fn stored(call: &Call, typed: &str) -> String {
-    let escaped = match typed.rsplit_once('@') {
-        None if Localpart::parse(typed).is_err() => stored_user(call, typed),
-        Some((name, domain)) if BareJid::parse(typed).is_err() => {
-            stored_user(call, name).map(|name| format!("{name}@{domain}"))
-        }
-        _ => None,
-    };
-    escaped.unwrap_or_else(|| typed.to_owned())
+/// The text with a capital first letter, unless it begins with a name.
+pub(crate) fn sentence(text: String) -> String {
+    match text.strip_prefix("the ") {
+        Some(rest) => format!("The {rest}"),
+        None => text,
+    }
 }
 
 /// Who issued an API key, a webhook or a login token.

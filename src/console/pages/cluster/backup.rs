@@ -28,6 +28,11 @@ pub(crate) fn status(call: &Call) -> Markup {
     }
 }
 
+/// The first sentence of the question before a deletion.
+pub(crate) fn undelete_hint(call: &Call) -> Markup {
+    html! { "This can only be " (call.anchor("backup#undelete", "undone from a backup")) "." }
+}
+
 /// The backup followers, and how much each archive lacks.
 fn follower_table(call: &Call, followers: &[FollowerStatus]) -> Markup {
     let now = Timestamp::now();
@@ -106,6 +111,12 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent, PageError> {
                 h2 { "Export" }
                 p { "Accounts, rosters and messages as XML (XEP-0227), which other XMPP servers can import. It also has the groups, rooms and settings, for Hearth." }
                 div.tools { (call.action_button("backup", "backup", &[("what", "export")], "Download an export")) }
+            }
+            section.panel id="undelete" {
+                h2 { "Undelete" }
+                p { "Bring a deleted account, group or room back from a backup that has it. The cluster keeps running:" }
+                pre { "hearth backup undelete FILE --user NAME" }
+                p.hint { "Use " code { "--group" } " or " code { "--room" } " for those, and " code { "--dry-run" } " to see first what would return." }
             }
             section.panel {
                 h2 { "Import and restore" }

@@ -6,7 +6,6 @@ use hearth_base::scopes::Area;
 use maud::{Markup, html};
 
 use crate::context::call::Call;
-use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 
 /// The `list` attribute of a field that takes a group's name.
@@ -29,18 +28,4 @@ pub(crate) fn anchor(call: &Call, name: &str) -> Markup {
 /// The name of the group, if the text is a group JID.
 pub(crate) fn of_jid(text: &str) -> Option<String> {
     groupjid::decode(&Jid::parse(text).ok()?)
-}
-
-/// The name of the group that was typed. Surrounding spaces are ignored unless the name has them.
-///
-/// # Errors
-/// There is no such group.
-pub(crate) fn existing<'t>(call: &Call, typed: &'t str) -> Result<&'t str> {
-    let found = [typed, typed.trim()]
-        .into_iter()
-        .find(|name| call.state.groups.contains(name));
-    found.ok_or_else(|| match typed.trim() {
-        "" => PageError::invalid("Nothing was changed: enter the name of a group."),
-        name => PageError::invalid(format!("Nothing was changed: there is no group “{name}”.")),
-    })
 }

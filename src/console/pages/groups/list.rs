@@ -103,7 +103,7 @@ pub(crate) async fn create(call: &Call) -> Result<FormOutcome> {
     let group = GroupInput {
         description: Some(call.form.get("about").to_owned()),
         shared: call.form.has("shared"),
-        sharing: Some(shared_groups::read(call)),
+        sharing: Some(shared_groups::read(call)?),
         ..GroupInput::default()
     };
     call.service()

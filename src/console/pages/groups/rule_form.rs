@@ -3,6 +3,7 @@
 use hearth_service::communication_rules::{
     MAX_DESCRIPTION_CHARS, action_name, describe, parse_action, parse_party, party_name,
 };
+use hearth_service::names::Field;
 use hearth_state::Item;
 use hearth_state::communication_rules::{Changes, Party, Rule};
 use maud::{Markup, html};
@@ -12,8 +13,8 @@ use crate::context::call::Call;
 use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::Fields;
+use crate::ui::edit_conflict;
 use crate::ui::format::count;
-use crate::ui::{edit_conflict, names};
 
 pub(super) const PAGE: &str = "rules";
 /// The kinds of [`party_name`], with their titles.
@@ -126,8 +127,12 @@ fn submitted_party(call: &Call, side: &str, label: &str) -> Result<Party> {
             ));
         }
         (_, "") => return invalid(format!("enter the name of the {label}")),
-        ("group", _) => format!("group:{}", by_name::existing(call, typed)?),
-        ("user", name) => format!("user:{}", names::stored(call, name)),
+        ("group", _) => format!("group:{}", call.existing_group(typed)?),
+        ("user", name) => format!(
+            "user:{}",
+            call.existing(name, Field::User)?
+                .exact(call.service().domain())
+        ),
         (_, name) => format!("{kind}:{name}"),
     };
     Ok(parse_party(&text, call.service().domain())?)

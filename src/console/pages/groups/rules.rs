@@ -2,8 +2,10 @@
 
 use hearth_service::ServiceError;
 use hearth_service::communication_rules::{explain, last_members, lost_group};
+use hearth_service::explain::Decision;
+use hearth_service::names::Field;
 use hearth_state::communication_rules::{Action, Changes, Party, Rule};
-use hearth_state::{Item, Refusal};
+use hearth_state::{Item, State};
 use maud::{Markup, html};
 
 use super::by_name;
@@ -89,20 +91,23 @@ fn state(call: &Call, rule: &Rule) -> Markup {
         Party::MissingGroup(name) => Some(&**name),
         _ => None,
     });
-    let is_denial = rule.is_enabled && rule.action == Action::Deny;
-    let still_applies = is_denial
-        && rule
-            .parties()
-            .into_iter()
-            .any(|party| last_members(&call.state, party) > 0);
-
     html! {
         @if let Some(name) = lost.filter(|_| rule.is_enabled) { span.warn { b { "Group lost:" } " " (name) " has left the directory. Restore it there, or edit the rule." } }
-        @else if let Some(name) = missing.filter(|_| still_applies) { span.warn { b { "Group deleted:" } " the rule still holds for the last members of " (name) ". Edit or delete it." } }
+        @else if let Some(name) = missing.filter(|_| holds_for_last_members(&call.state, rule)) { span.warn { b { "Group deleted:" } " the rule still holds for the last members of " (name) ". Edit or delete it." } }
         @else if let Some(name) = missing { span.warn { b { "No effect:" } " the group " (name) " is missing. Edit or delete the rule." } }
         @else if rule.is_enabled { "enabled" }
         @else { span.tag { "disabled" } }
     }
+}
+
+/// Whether a rule still applies to those who were in its group when that was deleted.
+pub(super) fn holds_for_last_members(state: &State, rule: &Rule) -> bool {
+    let is_denial = rule.is_enabled && rule.action == Action::Deny;
+    is_denial
+        && rule
+            .parties()
+            .into_iter()
+            .any(|party| last_members(state, party) > 0)
 }
 
 fn buttons(call: &Call, index: usize, id: &str, rule: &Rule, version: &str) -> Markup {
@@ -137,26 +142,41 @@ fn check(call: &Call) -> Markup {
                 Err(reason) => { p.notice.failed { span { (reason) } } }
             } }
         }
-        p.quiet { "Enter usernames or JIDs. Users' own blocklists and the settings of rooms apply in addition." }
+        p.quiet { "Enter usernames or JIDs. The settings of rooms apply in addition; a user's page checks those too." }
     }
 }
 
 fn answer(call: &Call, from: &str, to: &str) -> std::result::Result<Markup, String> {
-    let [sender, recipient] = [from, to].map(|typed| names::stored(call, typed));
-    let found = explain(&call.state, call.service().domain(), &sender, &recipient);
+    let own = call.service().domain();
+    let address = |typed: &str| match typed {
+        "guests" => Ok(typed.to_owned()),
+        _ => call
+            .existing(typed, Field::User)
+            .map(|named| named.exact(own))
+            .map_err(|error| error.text),
+    };
+
+    let found = explain(
+        &call.state,
+        own,
+        &call.caller(),
+        &address(from)?,
+        &address(to)?,
+    );
     let found = found.map_err(|error| match error {
-        ServiceError::Refused(Refusal::UserNotFound(name)) => {
-            PageError::not_found("user", &shown(&name)).text
-        }
         ServiceError::Invalid(invalid) => format!("This cannot be checked: {invalid}."),
         error => PageError::from(error).text,
     })?;
+
+    let decision = Decision::from(&found);
     let mut rules = call.state.communication_rules.list().iter().enumerate();
-    let deciding = rules.find(|(_, (id, _))| Some(*id) == found.rule);
+    let deciding = rules.find(|(_, (id, _))| Some(*id) == decision.rule);
     Ok(html! {
-        p.notice.done[found.is_allowed].bad[!found.is_allowed] { span {
-            b { (from) @if found.is_allowed { " may reach " } @else { " may not reach " } (to) ". " }
-            @if let Some((index, (_, rule))) = deciding { "Rule " (index + 1) " decides: " (sentence(call, rule)) "." } @else { (found.reason) }
+        p.notice.done[decision.allowed].bad[!decision.allowed] { span {
+            b { (from) @if decision.allowed { " may reach " } @else { " may not reach " } (to) ". " }
+            @if let Some((index, (_, rule))) = deciding {
+                "Rule " (index + 1) " decides: " (sentence(call, rule)) ". " (found.blocking_note().unwrap_or_default())
+            } @else { (decision.reason) }
         } }
     })
 }

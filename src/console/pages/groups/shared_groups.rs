@@ -4,6 +4,7 @@ use hearth_state::groups::{Group, Sharing};
 use maud::{Markup, html};
 
 use crate::context::call::Call;
+use crate::context::errors::Result;
 
 pub(crate) fn fields(call: &Call, name: &str, group: &Group) -> Markup {
     let sharing = &group.sharing;
@@ -24,14 +25,24 @@ pub(crate) fn fields(call: &Call, name: &str, group: &Group) -> Markup {
 }
 
 /// Parses the submitted sharing fields.
-pub(crate) fn read(call: &Call) -> Sharing {
+pub(crate) fn read(call: &Call) -> Result<Sharing> {
+    // A missing group that is already listed does not block other changes.
+    let name = call.form.get("name");
+    let stored = call.state.groups.get(name);
+    let group = |typed: &str| match typed == name
+        || stored.is_some_and(|own| own.sharing.with_groups.contains(typed))
+    {
+        true => Ok(typed.into()),
+        false => call.existing_group(typed).map(Into::into),
+    };
+
     let groups = call.form.get("seen-by").lines().map(str::trim);
     let groups = groups.filter(|name| !name.is_empty());
-    Sharing {
+    Ok(Sharing {
         display_name: Some(call.form.get("title").trim().into()),
         with_everybody: call.form.has("everybody"),
-        with_groups: groups.map(Into::into).collect(),
-    }
+        with_groups: groups.map(group).collect::<Result<_>>()?,
+    })
 }
 
 /// A short summary of whose rosters contain the group.

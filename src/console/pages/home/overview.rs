@@ -2,7 +2,7 @@
 
 use hearth_base::clock::Timestamp;
 use hearth_base::scopes::Area;
-use hearth_service::audit::Search;
+use hearth_service::audit::{EntryKind, Search};
 use hearth_service::cluster::Overview;
 use hearth_service::cluster::history::{Period, Series, Window};
 use maud::{Markup, html};
@@ -138,7 +138,7 @@ fn current_rate(values: &[Option<f32>]) -> String {
 
 async fn last(call: &Call) -> Result<Markup> {
     let newest = Search {
-        only_changes: true,
+        kind: EntryKind::Change,
         ..Search::default()
     };
     let (entries, _) = call

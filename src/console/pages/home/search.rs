@@ -1,7 +1,8 @@
-//! Global search: pages and settings by their words, users by any substring of their name or email
-//! address, and everything else by name prefix.
+//! Global search: pages and settings by their words, nodes by the start of their name, and users, rooms and groups by any
+//! part of theirs, in any letter case.
 
 use hearth_base::jid::{BareJid, Localpart};
+use hearth_service::names::Field;
 use hearth_service::users::lookup::SearchTerms;
 use hearth_state::pubsub::service;
 use maud::{Markup, html};
@@ -27,23 +28,14 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         .ok()
         .filter(BareJid::has_node)
         .map_or_else(|| lower.clone(), |jid| jid.display_node().to_string());
-    let state = &call.state;
-    if let Some(page) = exact(call, &names::stored(call, text)).filter(|page| call.may_open(page)) {
+    if let Some(page) = exact(call, text).filter(|page| call.may_open(page)) {
         return Ok(PageContent::redirect(page));
     }
+
     let users = find_users(call, &name, text).await;
-    let rooms = state.services.iter().flat_map(|(domain, _)| {
-        let rooms = state.rooms.with_prefix(domain, &name, "");
-        rooms.map(move |(room, _)| format!("{room}@{domain}"))
-    });
-    let rooms = rooms
-        .take(MAX_RESULTS)
-        .map(|jid| (jid.clone(), link("room", &[("name", &jid)])))
-        .collect();
-    let groups = state.groups.with_prefix(text, "").take(MAX_RESULTS);
-    let groups = groups
-        .map(|(name, _)| (name.to_string(), link("group", &[("name", name)])))
-        .collect();
+    let rooms = find_rooms(call, &name).await;
+    let groups = find_groups(call, text).await;
+
     let nodes = call.console.overview().await;
     let nodes = nodes
         .members
@@ -75,7 +67,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let is_empty = found.iter().all(|(_, found)| found.is_empty());
     let main = html! {
         h1 { "Results for “" (text) "”" }
-        @if is_empty { p.empty { "No results. Pages and settings match on their words, users on any part of their name or email address, and everything else on the start of its name." } }
+        @if is_empty { p.empty { "No results. Pages and settings match on their words, nodes on the start of their name, and users, rooms and groups on any part of theirs." } }
         @for (kind, found) in &found { (list(kind, found)) }
     };
     Ok(PageContent::new(format!("{text} · Search"), main))
@@ -108,9 +100,70 @@ async fn find_users(call: &Call, prefix: &str, text: &str) -> Vec<(String, Strin
     names.iter().map(shown).collect()
 }
 
+/// Finds rooms by their names and titles. Name prefix matches come first.
+async fn find_rooms(call: &Call, text: &str) -> Vec<(String, String)> {
+    let state = &call.state;
+    let words = SearchTerms::new(text);
+
+    let by_prefix = state.services.iter().flat_map(|(domain, _)| {
+        let rooms = state.rooms.with_prefix(domain, text, "");
+        rooms.map(|(name, room)| Some((BareJid::new(Some(name), domain), room)))
+    });
+    let by_words = state.rooms.iter().map(|(address, room)| {
+        let name = names::shown(&address.room);
+        let is_match =
+            words.matches_fields([Some(name.as_str()), room.settings.natural_name.as_deref()]);
+        is_match.then(|| (address.jid(), room))
+    });
+
+    let hits = by_prefix.chain(by_words).map(|found| {
+        let (jid, room) = found?;
+        let title = room
+            .settings
+            .natural_name
+            .as_deref()
+            .filter(|title| Some(*title) != jid.node());
+        let title = title.map(|title| format!(" ({title})")).unwrap_or_default();
+        Some((names::shown(&jid) + &title, link("room", &[("name", &jid)])))
+    });
+    first_distinct(hits).await
+}
+
+/// Exact prefix matches come first.
+async fn find_groups(call: &Call, text: &str) -> Vec<(String, String)> {
+    let groups = &call.state.groups;
+    let words = SearchTerms::new(text);
+
+    let by_prefix = groups.with_prefix(text, "").map(|(name, _)| Some(name));
+    let by_words = groups
+        .iter()
+        .map(|(name, _)| words.matches_fields([Some(&**name)]).then_some(name));
+    let hits = by_prefix
+        .chain(by_words)
+        .map(|name| name.map(|name| (name.to_string(), link("group", &[("name", name)]))));
+    first_distinct(hits).await
+}
+
+async fn first_distinct<T: PartialEq>(candidates: impl Iterator<Item = Option<T>>) -> Vec<T> {
+    let mut found = Vec::new();
+    scan(candidates, |hit| {
+        if !found.contains(&hit) {
+            found.push(hit);
+        }
+        found.len() == MAX_RESULTS
+    })
+    .await;
+    found
+}
+
 /// The page of the user, room or PubSub service with exactly this JID.
 fn exact(call: &Call, text: &str) -> Option<String> {
-    let jid = BareJid::parse(text).ok()?;
+    let own = call.service().domain();
+    let jid = match text.contains('@') {
+        true => Field::User.readings(text, own).pop()?.jid(own)?,
+        false => BareJid::parse(text).ok()?,
+    };
+
     if let Some(user) = jid.local_user(call.service().domain()) {
         let exists = call.state.users.contains(&user);
         return exists.then(|| link("user", &[("name", &user)]));

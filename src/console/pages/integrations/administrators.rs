@@ -6,13 +6,13 @@ use crate::context::call::Call;
 use crate::context::content::PageContent;
 use crate::context::errors::Result;
 use crate::http::fields::link;
-use crate::ui::names::{self, shown, wrapping};
+use crate::ui::names::{shown, wrapping};
 use crate::ui::permission_form::describe;
 
 pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let may_grant = call.may_open("user") && call.may_send("user", "entrust");
     let typed = call.query.get("user").trim();
-    let user = names::stored_user(call, typed).filter(|_| may_grant);
+    let user = call.existing_account(typed).ok().filter(|_| may_grant);
     if let Some(user) = user {
         return Ok(PageContent::redirect(link(
             "user",

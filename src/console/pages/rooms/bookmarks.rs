@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use actix_web::http::StatusCode;
-use hearth_base::jid::{BareJid, Localpart};
+use hearth_base::jid::BareJid;
 use hearth_service::patch::{BookmarkDocument, Patch};
 use hearth_service::shared_bookmarks::{MAX_NAME_CHARS, access_warning, parse_room};
 use hearth_service::users::lookup::SearchTerms;
@@ -212,14 +212,10 @@ fn submitted(call: &Call, shown: &Bookmark) -> Result<Patch<BookmarkDocument>> {
     };
     let groups = lines("group")
         .chain(lines("groups"))
-        .map(|typed| by_name::existing(call, typed).map(|name| (name.to_string(), true)));
+        .map(|typed| call.existing_group(typed).map(|name| (name, true)));
     let users = lines("users").map(|typed| {
-        let name = names::stored_user(call, typed).and_then(|name| Localpart::parse(&name).ok());
-        name.map(|name| (name.to_string(), true)).ok_or_else(|| {
-            PageError::invalid(format!(
-                "Nothing was changed: no user has the username “{typed}”."
-            ))
-        })
+        call.existing_account(typed)
+            .map(|name| (name.to_string(), true))
     });
 
     let fields = json!({

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use hearth_base::jid::{Domain, Localpart};
+use hearth_service::names::{Field, username};
 use hearth_service::pagination::FieldType;
 use hearth_service::rooms::{Affiliates, RoomForm};
 use hearth_service::users::lookup::SearchTerms;
-use hearth_state::rooms::{Address, Role, Room, Settings};
+use hearth_state::rooms::{Address, Room, RoomOrigin, Settings};
 use maud::{Markup, html};
 use serde_json::Value;
 
@@ -16,7 +17,8 @@ use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 use crate::ui::format::{self, ago, count, number};
 use crate::ui::listing::{Fields, Listing, Row, search};
-use crate::ui::names;
+use crate::ui::names::shown;
+use crate::ui::typed_names;
 
 impl Row for (&Localpart, &Arc<Room>) {
     const FIELDS: Fields = &[
@@ -121,7 +123,7 @@ fn row(call: &Call, service: &Domain, name: &Localpart, room: &Room) -> Markup {
     let title = room.settings.natural_name.as_deref().unwrap_or_default();
     html! {
         tr id=(call.row(id("r"))) {
-            td { a href=(link("room", &[("name", address.jid().as_str())])) { b { (name) } } }
+            td { a href=(link("room", &[("name", address.jid().as_str())])) { b { (shown(name)) } } }
             (call.cell(&id("in"), "n", number(room.iter().count() as u64)))
             (call.cell(&id("t"), "less", title))
             (call.cell(&id("g"), "less", setting_tags(room)))
@@ -165,7 +167,7 @@ pub(crate) async fn new(call: &Call) -> Result<PageContent> {
             label for="title" { "Title" }
             input id="title" name="title" value=(call.field_value("title", "")) autocomplete="off";
             label for="owner" { "Owner" }
-            input id="owner" name="owner" value=(call.field_value("owner", &call.viewer.operator.name)) required autocomplete="off" autocapitalize="none";
+            input id="owner" name="owner" value=(call.field_value("owner", &shown(&call.viewer.operator.name))) required autocomplete="off" autocapitalize="none";
             label.tick { input type="checkbox" name="members_only" checked[call.form.has("members_only")]; "Members-only" }
             (call.button("main", "Create the room"))
         }
@@ -174,49 +176,58 @@ pub(crate) async fn new(call: &Call) -> Result<PageContent> {
 }
 
 pub(crate) async fn create(call: &Call) -> Result<FormOutcome> {
-    let (name, service) = (call.form.get("name"), call.form.get("service"));
-    let room = Localpart::parse(name)
-        .map_err(|_| PageError::invalid(format!("“{name}” is not a valid room name.")))?;
-    let service_domain =
-        Domain::parse(service).map_err(|_| PageError::not_found("chat service", service))?;
-    if call.state.rooms.get(&service_domain, &room).is_some() && !call.was_applied() {
+    let own = call.service().domain();
+    let name = call.form.get("name").trim();
+    let service = call.form.get("service");
+
+    // The escapes of XEP-0106 are for an apostrophe; a space or an `@` is more likely a mistake.
+    let room = username(name).filter(|_| !name.contains([' ', '@', '/']));
+    let address = Address {
+        room: room
+            .ok_or_else(|| PageError::invalid(format!("“{name}” is not a valid room name.")))?,
+        service: Domain::parse(service)
+            .map_err(|_| PageError::not_found("chat service", service))?,
+    };
+    let room = shown(&address.room);
+    if call
+        .state
+        .rooms
+        .get(&address.service, &address.room)
+        .is_some()
+        && !call.was_applied()
+    {
         return Err(PageError::invalid(format!(
             "The room {room} already exists."
         )));
     }
-    let title = Some(call.form.get("title")).filter(|title| !title.trim().is_empty());
+
+    let owner = call.name_to_store("owner", Field::Affiliate)?;
+    let initial = Settings::initial(RoomOrigin::Console);
     let form = RoomForm {
-        name: Some(name.to_owned()),
+        name: Some(address.room.to_string()),
+        natural_name: Some(call.form.optional("title").unwrap_or(name).to_owned()),
+        broadcast: initial
+            .broadcast
+            .iter()
+            .map(|role| role.as_str().to_owned())
+            .collect(),
         flags: Settings {
-            persistent: true,
-            public: true,
-            registration_enabled: true,
-            can_anyone_discover_jid: true,
-            can_change_nickname: true,
-            log_enabled: true,
             members_only: call.form.has("members_only"),
-            ..Settings::default()
+            ..initial
         },
-        natural_name: Some(title.unwrap_or(name).to_owned()),
-        broadcast: Role::ALL.map(|role| role.as_str().to_owned()).to_vec(),
         owners: Affiliates {
-            users: vec![names::stored(call, call.form.get("owner"))],
+            users: vec![owner.named.exact(own)],
             groups: Vec::new(),
         },
         ..RoomForm::default()
     };
-    let label = hearth_state::services::label(service, call.service().domain());
+    let label = hearth_state::services::label(service, own);
     call.service()
         .rooms
         .put_room(&call.caller(), label, form, false)
         .await?;
-    let address = Address {
-        service: service_domain,
-        room,
-    };
-    let to = link("room", &[("name", address.jid().as_str())]);
-    Ok(FormOutcome::flash(
-        to,
-        format!("The room {} was created.", address.room),
-    ))
+
+    let page = link("room", &[("name", address.jid().as_str())]);
+    let text = format!("The room {room} was created. Its owner is {}.", owner.named);
+    Ok(FormOutcome::flash(page, text).with_note(typed_names::ambiguity(&owner)))
 }

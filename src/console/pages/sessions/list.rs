@@ -15,6 +15,7 @@ use crate::context::call::Call;
 use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
+use crate::pages::users::credentials::closed_sessions;
 use crate::ui::confirm::Confirmation;
 use crate::ui::format::{ago, count, number, time};
 use crate::ui::listing::{Fields, Listing, Row, search};
@@ -241,14 +242,19 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
         "end-all" => {
             let name = call.form.get("name");
             let user = Localpart::parse(name).map_err(|_| PageError::not_found("user", name))?;
-            call.service()
-                .sessions
-                .kick_user(&call.caller(), user)
+            let sessions = &call.service().sessions;
+            let states = call
+                .change(async |caller| sessions.kick_user(caller, user.clone()).await)
                 .await?;
-            Ok(FormOutcome::flash(
-                link("user", &[("name", name)]),
-                format!("All sessions of {} were closed.", shown(name)),
-            ))
+
+            let page = link("user", &[("name", name)]);
+            Ok(match closed_sessions(&states, &user) {
+                0 => call.unchanged(page, &format!("{} has no session", shown(name))),
+                _ => FormOutcome::flash(
+                    page,
+                    format!("All sessions of {} were closed.", shown(name)),
+                ),
+            })
         }
         _ => Err(PageError::unknown_form()),
     }

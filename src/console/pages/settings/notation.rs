@@ -94,14 +94,14 @@ fn stored_list(call: &Call, key: &str, typed: &str) -> Result<String> {
     let mut list = Vec::new();
     for line in typed.lines().map(str::trim) {
         let name = match line.strip_prefix(GROUP_PREFIX) {
-            Some(name) if listed.iter().any(|old| old == name) => name,
-            Some(name) => by_name::existing(call, name)?,
+            Some(name) if listed.iter().any(|old| old == name) => name.to_owned(),
+            Some(name) => call.existing_group(name)?,
             None => {
                 list.extend(entries(line).map(str::to_owned));
                 continue;
             }
         };
-        list.push(groupjid::encode(name, call.service().domain()).to_string());
+        list.push(groupjid::encode(&name, call.service().domain()).to_string());
     }
     Ok(list.join(","))
 }

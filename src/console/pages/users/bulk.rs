@@ -3,14 +3,17 @@
 use std::collections::BTreeSet;
 
 use hearth_base::jid::Localpart;
+use hearth_service::explain::lock_reason;
 use maud::{Markup, html};
 
+use super::credentials::closed_sessions;
 use super::permissions::reject_own_account;
 use crate::context::call::{CSRF_PURPOSE, Call};
 use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::cookies::sign;
 use crate::http::fields::link;
+use crate::pages::cluster::backup::undelete_hint;
 use crate::pages::groups::by_name;
 use crate::ui::confirm::Confirmation;
 use crate::ui::format::count;
@@ -19,7 +22,7 @@ use crate::ui::names::shown;
 
 const MAX_USERS: usize = 100;
 /// The query parameters that lead back to the same page of the list.
-const LIST_PARAMS: [&str; 3] = ["find", "sort", "after"];
+const LIST_PARAMS: [&str; 4] = ["find", "sort", "in", "after"];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Action {
@@ -65,7 +68,6 @@ pub(super) fn form(call: &Call, table: Markup) -> Markup {
                 span.quiet { "Selected users:" }
                 @if call.may_send("users", "join") {
                     input type="text" name="group" value=(call.form.get("group")) list=(by_name::SUGGESTIONS) aria-label="Group" placeholder="Group name" autocomplete="off";
-                    (by_name::suggestions(call))
                 } @else {
                     // A disabled default button keeps the Enter key from locking the selection.
                     button hidden disabled {}
@@ -89,13 +91,13 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let (action, ..) = found.ok_or_else(PageError::unknown_form)?;
     let users = selection(call)?;
     let group = match action {
-        Action::Join | Action::Leave => by_name::existing(call, call.form.get("group"))?,
+        Action::Join | Action::Leave => call.existing_group(call.form.get("group"))?,
         Action::Delete if !call.is_confirmed() => return Ok(confirm_deletion(call, &users)),
-        _ => "",
+        _ => String::new(),
     };
     let mut outcomes = Vec::with_capacity(users.len());
     for (n, name) in users.iter().enumerate() {
-        let outcome = match apply(call, action, n, name, group).await {
+        let outcome = match apply(call, action, n, name, &group).await {
             Err(error) if error.lockout.is_some() => return Err(error),
             outcome => outcome,
         };
@@ -136,55 +138,57 @@ async fn apply(
     if action != Action::Delete && !state.users.contains(name) {
         return Err(PageError::not_found("user", &shown(name)));
     }
+
     let jid = service.jid(name);
-    let is_member = state
+    let is_own_role = state.properties.admin_group_of(&jid) == Some(group);
+    match action {
+        Action::Leave if is_own_role => {
+            reject_own_account(call, name, "revoke the permissions of")?
+        }
+        Action::Lock => reject_own_account(call, name, "lock")?,
+        Action::Delete => reject_own_account(call, name, "delete")?,
+        _ => {}
+    }
+
+    let groups = vec![group.to_owned()];
+    let states = call.change_as(caller, async |caller| match action {
+        Action::Join => service.groups.join_groups(caller, name, groups).await,
+        Action::Leave => service.groups.leave_groups(caller, name, groups).await,
+        Action::Lock => service.auth.lock_user(caller, name.clone()).await,
+        Action::Unlock => service.auth.unlock_user(caller, name.clone()).await,
+        Action::SignOut => service.sessions.kick_user(caller, name.clone()).await,
+        Action::Delete => service.users.delete_user(caller, name.clone()).await,
+    });
+    let states = states.await?;
+
+    let was_member = states
+        .before
         .groups
         .get(group)
         .is_some_and(|group| group.role(&jid).is_some());
     Ok(match action {
-        Action::Join if is_member => format!("Already in the group {group}."),
-        Action::Join => {
-            service
-                .groups
-                .join_groups(&caller, name, vec![group.to_owned()])
-                .await?;
-            format!("Added to the group {group}.")
+        Action::Join if was_member => format!("Already in the group {group}."),
+        Action::Join => format!("Added to the group {group}."),
+        Action::Leave if was_member => format!("Removed from the group {group}."),
+        Action::Leave => format!("Not in the group {group}."),
+        Action::Lock if states.before.lockouts.is_by_administrator(name) => {
+            "Already locked.".to_owned()
         }
-        Action::Leave if !is_member => format!("Not in the group {group}."),
-        Action::Leave => {
-            if state.properties.admin_group_of(&jid) == Some(group) {
-                reject_own_account(call, name, "revoke the permissions of")?;
-            }
-            service
-                .groups
-                .leave_groups(&caller, name, vec![group.to_owned()])
-                .await?;
-            format!("Removed from the group {group}.")
+        Action::Lock => "Locked.".to_owned(),
+        Action::Unlock if states.after.lockouts.contains(name) => {
+            format!("Still locked ({}).", lock_reason(&states.after, name))
         }
-        Action::Lock => {
-            reject_own_account(call, name, "lock")?;
-            service.auth.lock_user(&caller, name.clone()).await?;
-            "Locked.".to_owned()
-        }
-        Action::Unlock => {
-            service.auth.unlock_user(&caller, name.clone()).await?;
-            "Unlocked.".to_owned()
-        }
-        Action::SignOut => {
-            service.sessions.kick_user(&caller, name.clone()).await?;
-            "All sessions were closed. Clients can log in again.".to_owned()
-        }
-        Action::Delete => {
-            reject_own_account(call, name, "delete")?;
-            service.users.delete_user(&caller, name.clone()).await?;
-            "Deleted.".to_owned()
-        }
+        Action::Unlock if states.before.lockouts.contains(name) => "Unlocked.".to_owned(),
+        Action::Unlock => "Was not locked.".to_owned(),
+        Action::SignOut if closed_sessions(&states, name) == 0 => "Had no session.".to_owned(),
+        Action::SignOut => "All sessions were closed. Clients can log in again.".to_owned(),
+        Action::Delete => "Deleted.".to_owned(),
     })
 }
 
 /// Without the cursor, whose pinned snapshot would show the users as they were before.
-fn list_query(call: &Call) -> [(&str, &str); 2] {
-    ["find", "sort"].map(|name| (name, call.form.get(name)))
+fn list_query(call: &Call) -> [(&str, &str); 3] {
+    ["find", "sort", "in"].map(|name| (name, call.form.get(name)))
 }
 
 fn confirm_deletion(call: &Call, users: &BTreeSet<Localpart>) -> FormOutcome {
@@ -193,7 +197,7 @@ fn confirm_deletion(call: &Call, users: &BTreeSet<Localpart>) -> FormOutcome {
     let question = Confirmation {
         title: title.clone(),
         consequences: html! {
-            p { "This can only be undone from a backup. Their sessions, group memberships, contacts, offline messages, vCards and published items are removed, and so are their uploaded files, unless they are recorded. Rooms without another owner pass to an administrator." }
+            p { (undelete_hint(call)) " Their sessions, group memberships, contacts, offline messages, vCards and published items are removed, and so are their uploaded files, unless they are recorded. Rooms without another owner pass to an administrator." }
             ul { @for name in users {
                 li { b { (shown(name)) } " " (call.state.users.get(name).and_then(|user| user.name.as_deref()).unwrap_or_default()) }
             } }

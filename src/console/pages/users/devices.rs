@@ -1,4 +1,4 @@
-//! The devices tab of a user's page: the devices that the user has logged in from, and those that get
+//! The devices on a user's page: those that the user has logged in from, and those that get
 //! push notifications.
 
 use hearth_base::clock::Timestamp;
@@ -8,6 +8,7 @@ use hearth_state::messages::push::Registration;
 use maud::{Markup, html};
 use uuid::Uuid;
 
+use super::credentials;
 use crate::context::call::Call;
 use crate::context::content::FormOutcome;
 use crate::context::errors::{PageError, Result};
@@ -15,7 +16,7 @@ use crate::http::fields::link;
 use crate::ui::format::{day, time};
 use crate::ui::names::shown;
 
-/// The name of the tab.
+/// The name of the section.
 pub(crate) const TAB: &str = "devices";
 
 pub(crate) fn of_user(call: &Call, name: &Localpart) -> Markup {
@@ -87,17 +88,18 @@ pub(crate) async fn revoke(call: &Call, name: &Localpart, all: bool) -> Result<F
         true => None,
         false => Some(Uuid::try_parse(raw_id).map_err(|_| PageError::not_found("device", raw_id))?),
     };
-    let (service, caller) = (call.service(), call.caller());
-    service
-        .devices
-        .revoke_devices(&caller, name.clone(), device)
+
+    let devices = &call.service().devices;
+    let states = call
+        .change(async |caller| devices.revoke_devices(caller, name.clone(), device).await)
         .await?;
-    let text = match all {
-        true => format!("All devices of {} were revoked.", shown(name)),
-        false => "The device was revoked.".into(),
-    };
     let page = link("user", &[("name", name), ("tab", TAB)]);
-    Ok(FormOutcome::flash(page, text))
+    Ok(credentials::report(
+        call,
+        FormOutcome::flash(page, ""),
+        name,
+        &states,
+    ))
 }
 
 /// Deletes the push registration that the form names.

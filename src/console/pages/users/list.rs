@@ -5,6 +5,7 @@ use std::sync::Arc;
 use hearth_base::jid::Localpart;
 use hearth_base::scopes::Area;
 use hearth_base::secrets::Secret;
+use hearth_service::explain::lock_reason;
 use hearth_service::pagination::FieldType;
 use hearth_service::users::Account;
 use hearth_service::users::lookup::SearchTerms;
@@ -18,6 +19,7 @@ use crate::context::call::Call;
 use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
+use crate::pages::groups::by_name;
 use crate::ui::format::{count, id, time};
 use crate::ui::ldap_managed;
 use crate::ui::listing::{Fields, Listing, Row, search};
@@ -67,17 +69,38 @@ impl Row for (&Localpart, &Arc<User>) {
 }
 
 pub(crate) async fn show(call: &Call) -> Result<PageContent> {
-    let (users, find) = (&call.state.users, call.query.get("find"));
+    let users = &call.state.users;
+    let find = call.query.get("find");
+
+    let typed_group = call
+        .query
+        .optional("in")
+        .filter(|_| call.may_read(Area::Groups));
+    let group = typed_group.map(|typed| call.existing_group(typed));
+    let is_in_group = |name: &Localpart| match &group {
+        Some(Ok(group)) => call
+            .state
+            .groups
+            .get(group)
+            .is_some_and(|group| group.role(&call.service().jid(name)).is_some()),
+        Some(Err(_)) => false,
+        None => true,
+    };
+
     let rows = |after: &str, words| {
         let words = SearchTerms::new(words);
         let users = users.with_prefix("", after);
-        users.map(move |(name, user)| names::matches(&words, name, user).then_some((name, user)))
+        users.map(move |(name, user)| {
+            (is_in_group(name) && names::matches(&words, name, user)).then_some((name, user))
+        })
     };
     let listing = Listing::read(call, "users", rows).await;
+
     let main = html! {
         h1 { (call.value("count", count(users.len(), "user", "users"))) }
         div.tools {
             (search(call, "users", "Username, name or email"))
+            @if call.may_read(Area::Groups) { (group_filter(call)) }
             (listing.new_rows_button())
             @if call.may_open("new-user") {
                 a.button.end href="user-list" { "Import from CSV" }
@@ -85,7 +108,11 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
             }
         }
         @if listing.rows.is_empty() {
-            p.empty { "No user matches “" (find) "”." }
+            p.empty { @match &group {
+                Some(Err(error)) => (error.text),
+                Some(Ok(group)) => { "No user in the group " (group) " matches." }
+                None => { "No user matches “" (find) "”." }
+            } }
         } @else if bulk::is_offered(call) {
             (bulk::form(call, table(call, &listing, true)))
         } @else {
@@ -94,6 +121,17 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         (listing.pagination(call))
     };
     Ok(PageContent::new("Users", main))
+}
+
+fn group_filter(call: &Call) -> Markup {
+    html! {
+        form.narrow action="users" {
+            @for name in ["find", "sort"] { @if let Some(value) = call.query.optional(name) { input type="hidden" name=(name) value=(value); } }
+            input type="text" name="in" value=(call.query.get("in")) list=(by_name::SUGGESTIONS) aria-label="Only members of this group" placeholder="In group" autocomplete="off";
+            button { "Filter" }
+        }
+        (by_name::suggestions(call))
+    }
 }
 
 fn table(call: &Call, users: &Listing<(&Localpart, &Arc<User>)>, is_selectable: bool) -> Markup {
@@ -144,7 +182,7 @@ pub(crate) fn state(call: &Call, name: &Localpart) -> Markup {
     html! {
         @if call.state.lockouts.contains(name) {
             span.keep { span.bad aria-hidden="true" { "■" } " locked" }
-            " " span.quiet { "(" (ldap_managed::lock_reason(call, name)) ")" }
+            " " span.quiet { "(" (lock_reason(&call.state, name)) ")" }
         } @else if !call.may_read(Area::Sessions) {
         } @else if sessions > 0 {
             span.keep { span.good aria-hidden="true" { "●" } " online" }
@@ -178,7 +216,7 @@ pub(crate) async fn new(call: &Call) -> Result<PageContent> {
             label for="name" { "Full name" }
             input id="name" name="name" value=(call.field_value("name", "")) maxlength="100" autocomplete="off";
             label for="email" { "Email" }
-            input id="email" name="email" type="email" value=(call.field_value("email", "")) maxlength="100" autocomplete="off";
+            input id="email" name="email" inputmode="email" autocapitalize="none" value=(call.field_value("email", "")) maxlength="100" autocomplete="off";
             (call.button("main", "Create the user"))
         }
     };

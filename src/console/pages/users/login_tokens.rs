@@ -1,4 +1,4 @@
-//! The tab of a user's page with their login tokens and app passwords.
+//! The login tokens and app passwords on a user's page.
 
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::Localpart;
@@ -6,7 +6,7 @@ use hearth_state::login_tokens::LoginToken;
 use hearth_state::users::User;
 use maud::{Markup, html};
 
-use super::permissions;
+use super::{credentials, permissions};
 use crate::context::call::Call;
 use crate::context::content::FormOutcome;
 use crate::context::errors::{PageError, Result};
@@ -14,7 +14,7 @@ use crate::http::fields::link;
 use crate::ui::format::time;
 use crate::ui::names::{issued_by, shown};
 
-/// The name of the tab.
+/// The name of the section.
 pub(crate) const TAB: &str = "logins";
 
 pub(crate) fn of_user(call: &Call, name: &Localpart, user: &User) -> Markup {
@@ -64,17 +64,16 @@ pub(crate) async fn revoke(call: &Call, name: &Localpart, all: bool) -> Result<F
                 .map_err(|_| PageError::not_found("login token", raw_id))?,
         ),
     };
+
     let tokens = &call.service().login_tokens;
-    tokens.revoke(&call.caller(), name.clone(), id).await?;
-    let text = match all {
-        true => format!(
-            "All app passwords and login tokens of {} were revoked.",
-            shown(name)
-        ),
-        false => "The password was revoked.".into(),
-    };
-    Ok(FormOutcome::flash(
-        link("user", &[("name", name), ("tab", TAB)]),
-        text,
+    let states = call
+        .change(async |caller| tokens.revoke(caller, name.clone(), id).await)
+        .await?;
+    let page = link("user", &[("name", name), ("tab", TAB)]);
+    Ok(credentials::report(
+        call,
+        FormOutcome::flash(page, ""),
+        name,
+        &states,
     ))
 }

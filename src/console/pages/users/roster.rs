@@ -1,8 +1,10 @@
 //! The roster tab of a user's page.
 
 use hearth_base::jid::{BareJid, Localpart};
+use hearth_base::scopes::Area;
+use hearth_service::names::{Field, Named};
 use hearth_service::pagination::FieldType;
-use hearth_service::rosters::{self, EffectiveContact, Item};
+use hearth_service::rosters::{self, EffectiveContact, Item, OmittedFields};
 use hearth_state::rosters::Subscription;
 use maud::{Markup, html};
 use serde_json::Value;
@@ -13,6 +15,9 @@ use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 use crate::ui::listing::{Fields, Listing, Row};
 use crate::ui::names::{self, shown};
+use crate::ui::typed_names;
+
+const MAX_BLOCKED_SHOWN: usize = 200;
 
 /// Subscription states and their labels, in the order of the API's numeric values.
 const SUBSCRIPTIONS: [(Subscription, &str); 4] = [
@@ -72,9 +77,9 @@ pub(crate) async fn list(call: &Call, name: &Localpart) -> Markup {
                     @let fields = about(jid);
                     @let fields = fields.each_ref().map(|(name, value)| (*name, value.as_str()));
                     tr {
-                        td { (contact(call, jid)) }
+                        td { (names::describe(call, &Named::of_jid(jid, call.service().domain()))) }
                         td { (seen.contact.nickname.as_deref().unwrap_or_default()) }
-                        td.keep { (presence(seen.contact.subscription)) }
+                        td.keep { (presence(seen.contact.subscription)) @if is_one_sided(call, &owner, jid, seen) { " " span.tag.warn { "one-way: not in the roster of the contact" } } }
                         td { (seen.contact.groups.join(", ")) }
                         td.quiet[!seen.shared_groups.is_empty()] { @if seen.shared_groups.is_empty() { (call.action_button("user", "remove-contact", &fields, "Remove")) } @else { "shared by " (seen.shared_groups.join(", ")) } }
                     }
@@ -85,7 +90,7 @@ pub(crate) async fn list(call: &Call, name: &Localpart) -> Markup {
         (call.form("tools", "user", "add-contact", html! {
             input type="hidden" name="name" value=(name);
             input type="hidden" name="tab" value="contacts";
-            input type="text" name="jid" value=(call.field_value("jid", "")) aria-label="Contact" placeholder="Contact JID" required maxlength="2047" autocomplete="off" autocapitalize="none";
+            input type="text" name="jid" value=(call.field_value("jid", "")) aria-label="Contact" placeholder="Username or JID" required maxlength="2047" autocomplete="off" autocapitalize="none";
             input type="text" name="nickname" value=(call.field_value("nickname", "")) aria-label="Nickname" placeholder="Nickname" maxlength="255" autocomplete="off";
             select name="subscription" aria-label="Subscription" {
                 @for (number, (subscription, text)) in SUBSCRIPTIONS.iter().enumerate() {
@@ -94,55 +99,141 @@ pub(crate) async fn list(call: &Call, name: &Localpart) -> Markup {
             }
             (call.button("", "Add"))
         }))
+        @if call.may_read(Area::Privacy) { (blocklist(call, name)) }
     }
 }
 
-/// A contact's JID, with a link if it is an account on this server.
-fn contact(call: &Call, jid: &BareJid) -> Markup {
-    let user = jid.local_user(call.service().domain());
-    match user.filter(|user| call.state.users.contains(user)) {
-        Some(user) => call.anchor(&link("user", &[("name", &user)]), shown(jid)),
-        None => html! { (shown(jid)) },
+/// Whether the item promises presence that the roster of its contact, a user of this server, does not send.
+fn is_one_sided(call: &Call, owner: &BareJid, jid: &BareJid, seen: &EffectiveContact) -> bool {
+    let Some(other) = jid
+        .local_name(call.service().domain())
+        .filter(|_| seen.shared_groups.is_empty())
+    else {
+        return false;
+    };
+
+    let counterpart = call.state.rosters.contact(other, owner);
+    seen.contact.subscription.has_to()
+        && !counterpart.is_some_and(|item| item.subscription.has_from())
+}
+
+fn blocklist(call: &Call, name: &Localpart) -> Markup {
+    let blocked = Vec::from_iter(call.state.blocks.of(name).take(MAX_BLOCKED_SHOWN + 1));
+
+    html! {
+        h2 { "Blocklist" }
+        @if blocked.is_empty() { p.empty { (shown(name)) " has blocked nobody." } }
+        ul { @for jid in blocked.iter().take(MAX_BLOCKED_SHOWN) { li { (names::shown_session(&jid.to_string())) } } }
+        @if blocked.len() > MAX_BLOCKED_SHOWN { p.quiet { "Only the first " (MAX_BLOCKED_SHOWN) " are shown." } }
+    }
+}
+
+fn item(subscription: Subscription, nickname: Option<&str>) -> Item {
+    let number = (0..)
+        .zip(SUBSCRIPTIONS)
+        .find(|(_, (known, _))| *known == subscription);
+    Item {
+        nickname: nickname.map(|nickname| nickname.trim().to_owned()),
+        groups: None,
+        subscription: number.map_or(0, |(number, _)| number),
     }
 }
 
 pub(crate) async fn add(call: &Call, name: &Localpart) -> Result<FormOutcome> {
-    let jid = names::stored(call, call.form.get("jid").trim());
-    let nickname = call.form.get("nickname").trim();
-    let item = Item {
-        nickname: (!nickname.is_empty()).then(|| nickname.to_owned()),
-        groups: None,
-        subscription: call.form.get("subscription").parse().unwrap_or_default(),
-    };
+    let resolved = call.name_to_store("jid", Field::Address)?;
+    let contact = &resolved.named;
+    let jid = contact
+        .jid(call.service().domain())
+        .map(|jid| jid.to_string());
+
+    let chosen = call
+        .form
+        .get("subscription")
+        .parse()
+        .ok()
+        .and_then(|number: usize| SUBSCRIPTIONS.get(number));
+    let subscription = chosen.map_or(Subscription::None, |(subscription, _)| *subscription);
+    let new = item(subscription, call.form.optional("nickname"));
     call.service()
         .rosters
-        .add_contact(&call.caller(), name, Some(jid.clone()), item)
+        .add_contact(&call.caller(), name, jid, new)
         .await?;
-    Ok(FormOutcome::flash(
-        page(name),
-        format!(
-            "{} was added to the roster of {}.",
-            shown(&jid),
-            shown(name)
+
+    let text = names::sentence(format!(
+        "{contact} was added to the roster of {}.",
+        shown(name)
+    ));
+    let done = FormOutcome::flash(page(name), text);
+    let done = match contact {
+        _ if subscription == Subscription::None => done,
+        Named::Account(other) if other != name && call.state.users.contains(other) => {
+            match add_counterpart(call, name, other, subscription).await {
+                Ok(()) => done.with_note(Some(format!(
+                    "The roster of {contact} has the matching entry."
+                ))),
+                Err(error) => done.with_warning(Some(format!(
+                    "It is one-way, because the roster of {contact} was not changed. {}",
+                    error.text
+                ))),
+            }
+        }
+        _ => done.with_warning(
+            subscription
+                .has_to()
+                .then(|| "Its presence arrives only if the contact allows that.".into()),
         ),
-    ))
+    };
+    Ok(done.with_note(typed_names::ambiguity(&resolved)))
+}
+
+/// A subscription takes effect only if both rosters have it.
+async fn add_counterpart(
+    call: &Call,
+    name: &Localpart,
+    other: &Localpart,
+    subscription: Subscription,
+) -> Result<()> {
+    let rosters = &call.service().rosters;
+    let caller = call.caller().nth(1);
+    let jid = call.service().jid(name);
+
+    let owner = call.service().jid(other);
+    let stored = rosters::contacts(&call.state, call.service().domain(), &owner)
+        .find(|(contact, _)| *contact == jid)
+        .map(|(_, seen)| seen.contact.subscription);
+    let mirrored = Subscription::of(
+        subscription.has_from() || stored.is_some_and(Subscription::has_to),
+        subscription.has_to() || stored.is_some_and(Subscription::has_from),
+    );
+
+    let new = item(mirrored, None);
+    match stored {
+        Some(stored) if stored == mirrored => {}
+        Some(_) => {
+            rosters
+                .update_contact(&caller, other, jid, Some(new), OmittedFields::Keep)
+                .await?
+        }
+        None => {
+            rosters
+                .add_contact(&caller, other, Some(jid.to_string()), new)
+                .await?
+        }
+    }
+    Ok(())
 }
 
 pub(crate) async fn remove(call: &Call, name: &Localpart) -> Result<FormOutcome> {
     let text = call.form.get("jid");
     let jid = BareJid::parse(text).map_err(|_| PageError::not_found("contact", text))?;
+    let contact = Named::of_jid(&jid, call.service().domain());
+
     call.service()
         .rosters
         .remove_contact(&call.caller(), name, jid)
         .await?;
-    Ok(FormOutcome::flash(
-        page(name),
-        format!(
-            "{} was removed from the roster of {}.",
-            shown(text),
-            shown(name)
-        ),
-    ))
+    let text = format!("{contact} was removed from the roster of {}.", shown(name));
+    Ok(FormOutcome::flash(page(name), names::sentence(text)))
 }
 
 fn page(name: &Localpart) -> String {
