@@ -459,6 +459,7 @@ def communication_rules(own):
     own("PATCH /communication-rules/{rule}", rule, json={"action": "allow", "to": "anyone", "enabled": True})
     own("PUT /communication-rules", json=own("GET /communication-rules").body)
     assert own("GET /communication-rules/check", params={"from": "ann", "to": "bob"}).body["rule"] == rule
+    assert own("GET /users/{username}/explanation", "ann", params={"room": "tea", "to": "bob"}).body["contact"]["rule"] == rule
     own("DELETE /communication-rules/{rule}", rule)
     own("DELETE /communication-rules/{rule}", rule, status=[404])
 

@@ -92,7 +92,7 @@ def test_a_user_is_created(admin):
 def test_a_password_is_reset(admin):
     admin.go("Users")
     admin.press("bob")
-    admin.press("Save", password="another secret")
+    admin.press("Set the password", password="another secret")
 
     async def log_in_again():
         client = Client(f"bob@{DOMAIN}", "another secret")

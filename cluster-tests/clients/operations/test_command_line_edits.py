@@ -138,6 +138,35 @@ def test_an_edit_with_a_secret_does_not_conflict(node, tmp_path):
     client.socket.close()
 
 
+def test_a_name_with_a_dot_is_the_account_if_there_is_one(node):
+    for name in ("ann.lee", "bob"):
+        create_user(node, name)
+
+    def run(command):
+        return run_cli(node, *command.split(), check=True).stderr
+
+    def affiliations():
+        return node.api("GET", "/rooms/tea", own=True).json()["affiliations"]
+
+    assert "read as an account" in run("room create tea --owner Ann.Lee")
+    assert affiliations() == {"ann.lee": "owner"}
+
+    assert "spam.example is stored as a domain" in run("room edit tea --outcast spam.example --member ann.lee.")
+    assert affiliations() == {"ann.lee": "owner", "@spam.example": "outcast", "@ann.lee": "member"}
+
+    # The members have only the domain of that name.
+    run("room affiliation remove tea members ann.lee")
+    assert affiliations() == {"ann.lee": "owner", "@spam.example": "outcast"}
+    assert "no account for ann.leee" in run("room affiliation add tea outcasts ann.leee")
+
+    for command, contacts in (("add bob ann.lee", [jid("ann.lee")]), ("remove bob ann.lee --yes", [])):
+        run(f"roster {command}")
+        assert [item["jid"] for item in node.api("GET", "/users/bob/roster").json()["rosterItem"]] == contacts
+
+    run("room affiliation add tea outcasts bob")
+    assert "Room: denied. The user is banned." in cli_output(node, "user", "explain", "bob", "--room=tea")
+
+
 def test_an_edit_of_a_component_needs_an_option(node):
     refused = run_cli(node, "component", "edit", "irc")
     assert refused.returncode == 2 and "--upload" in refused.stderr

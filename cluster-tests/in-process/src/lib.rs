@@ -18,6 +18,7 @@ mod communication_rules;
 mod conditional_writes;
 mod directory;
 mod harness;
+mod helpdesk;
 mod import;
 mod key_holders;
 mod limited_administrators;

@@ -56,6 +56,16 @@ fn an_unlock_lifts_the_throttle_at_another_node(cluster: &Cluster) {
     throttle_admin(cluster, 1);
     assert_eq!(log_in(cluster, 1, PASSWORD), 429);
 
+    let explain = || {
+        cluster
+            .client(0)
+            .absolute("GET", "/hearth/v1/users/admin/explanation", None)
+    };
+    assert_eq!(
+        retry_while_unavailable(explain).value()["login"]["cause"],
+        "throttle"
+    );
+
     retry_while_unavailable(|| cluster.client(0).delete("/lockouts/admin")).assert_status(200);
     assert_eq!(log_in(cluster, 1, PASSWORD), 200);
 }

@@ -10,6 +10,7 @@ PAST, FUTURE, LATER = "2020-01-01T00:00:00Z", "2099-03-01T00:00:00Z", "2099-04-0
 # A required input needs two values. The `samples` of a fixture take precedence.
 SAMPLES: dict[str, list] = {
     "?absent": ["lock"],
+    "?address": ["192.0.2.1"],
     "?deadline": ["2h"],
     "?encoding": ["windows-1251"],
     "?end": [PAST],

@@ -19,24 +19,24 @@ fn check(steps: &[Operation]) {
 fn a_deleted_group_keeps_its_restrictions_and_passes_on_no_role() {
     check(&[
         Affiliate("lobby", Party::Group("Sales"), Rank::Outcast),
-        AddRule(Action::Deny, Party::Group("Sales"), Party::User("bob")),
+        AddRule(Action::Deny, Party::Group("Sales"), Party::User("bob.roe")),
         GiveRole("Sales", PubSubAdministrators),
         DeleteGroup("Sales"),
-        Rename("ann", "cem"),
+        Rename("ann.lee", "cem.kaya"),
         SetMembersOnly("lobby", false),
-        CreateGroup("Sales", vec!["bob"]),
+        CreateGroup("Sales", vec!["bob.roe"]),
     ]);
 }
 
 #[test]
 fn an_edit_or_a_rotation_frees_no_key_from_its_holder() {
     check(&[
-        Grant("ann", Role::Delegate),
-        CreateKey("portal", Some("ann"), BOTH_SCOPES, 101),
+        Grant("ann.lee", Role::Delegate),
+        CreateKey("portal", Some("ann.lee"), BOTH_SCOPES, 101),
         EditKey("portal", BOTH_SCOPES),
-        Lock("ann"),
+        Lock("ann.lee"),
         RotateKey("portal", None, true, 102),
-        DeleteUser("ann"),
+        DeleteUser("ann.lee"),
         EditKey("portal", BOTH_SCOPES),
     ]);
 }
@@ -44,15 +44,15 @@ fn an_edit_or_a_rotation_frees_no_key_from_its_holder() {
 #[test]
 fn an_undeleted_account_regains_no_password_affiliation_or_contact() {
     check(&[
-        AffiliateWithNode("ann", Some(Rank::Member)),
-        Befriend("ann", "bob"),
+        AffiliateWithNode("ann.lee", Some(Rank::Member)),
+        Befriend("ann.lee", "bob.roe"),
         Backup,
-        AffiliateWithNode("ann", None),
-        Unsubscribe("ann", "bob"),
-        Operation::SetPassword("ann", 101),
-        DeleteUser("ann"),
+        AffiliateWithNode("ann.lee", None),
+        Unsubscribe("ann.lee", "bob.roe"),
+        Operation::SetPassword("ann.lee", 101),
+        DeleteUser("ann.lee"),
         Undelete(None),
-        Operation::SetPassword("ann", 102),
+        Operation::SetPassword("ann.lee", 102),
     ]);
 }
 
@@ -97,11 +97,11 @@ fn a_held_sync_revokes_roles_and_a_missing_group_keeps_its_ban() {
 fn one_command_destroys_no_record_or_retained_attachment() {
     check(&[
         SetRetention("2555"),
-        SendContract("bob", "ann", 101),
-        DeleteUser("bob"),
-        CreateUser("bob", 102),
+        SendContract("bob.roe", "ann.lee", 101),
+        DeleteUser("bob.roe"),
+        CreateUser("bob.roe", 102),
         Record(true),
-        SendContract("ann", "bob", 103),
+        SendContract("ann.lee", "bob.roe", 103),
         WaitDays(400),
         DeleteRetention,
         WaitDays(4),
@@ -116,7 +116,7 @@ fn an_undeleted_account_keeps_the_ban_of_a_group_that_the_backup_lacks() {
         Affiliate("lobby", Party::Group("Sales"), Rank::Outcast),
         DeleteGroup("Sales"),
         Backup,
-        DeleteUser("ann"),
+        DeleteUser("ann.lee"),
         Undelete(None),
     ]);
 }
@@ -124,8 +124,8 @@ fn an_undeleted_account_keeps_the_ban_of_a_group_that_the_backup_lacks() {
 #[test]
 fn an_edited_key_still_ends_with_the_role_of_its_holder() {
     check(&[
-        Grant("ann", Role::TemporaryAdministrator),
-        CreateKey("portal", Some("ann"), BOTH_SCOPES, 101),
+        Grant("ann.lee", Role::TemporaryAdministrator),
+        CreateKey("portal", Some("ann.lee"), BOTH_SCOPES, 101),
         EditKey("portal", BOTH_SCOPES),
         WaitDays(4),
     ]);

@@ -204,7 +204,7 @@ impl Generator {
 
         match phase {
             Phase::Grant => vec![
-                CreateUser("cem", secret),
+                CreateUser("cem.kaya", secret),
                 IssueToken(user, secret),
                 Grant(user, Role::Administrator),
                 Grant(user, Role::TemporaryAdministrator),
@@ -247,7 +247,11 @@ impl Generator {
         let (user, group) = (self.user(), self.group());
 
         match phase {
-            Phase::Grant => vec![Join(user, group), Join("bob", group), Share(group, true)],
+            Phase::Grant => vec![
+                Join(user, group),
+                Join("bob.roe", group),
+                Share(group, true),
+            ],
             Phase::Restrict => vec![
                 Leave(user, group),
                 Join(user, group),
@@ -316,7 +320,7 @@ impl Generator {
         use Operation::*;
         let id = 1 + self.rng.below(2);
         let from = self.party();
-        let to = self.rng.pick(&[Party::Anyone, Party::User("bob")]);
+        let to = self.rng.pick(&[Party::Anyone, Party::User("bob.roe")]);
         let (from, to) = self.rng.pick(&[(from, to), (to, from)]);
 
         match phase {
@@ -477,7 +481,14 @@ impl Generator {
     /// Two different users.
     fn pair(&mut self) -> (Name, Name) {
         let user = self.user();
-        (user, if user == "bob" { "ann" } else { "bob" })
+        (
+            user,
+            if user == "bob.roe" {
+                "ann.lee"
+            } else {
+                "bob.roe"
+            },
+        )
     }
 
     /// The import has the first group, so the directory has the second.

@@ -6,6 +6,7 @@
 //! generator   draws sequences of them
 //! site        executes them on a node with a directory and a webhook receiver
 //! observer    finds out what everybody can do, through the real entry points
+//! agreement   checks that explanations and affiliation lists say what was observed
 //! model       says what everybody may do
 //! endpoints   checks that every write endpoint is drawn, or listed with a reason
 //! examples    shrunk sequences that once failed
@@ -14,6 +15,7 @@
 //!
 //! `HEARTH_TEST_SEED` selects the sequences, and `HEARTH_ACCESS_CASES` says how many there are.
 
+mod agreement;
 mod endpoints;
 mod examples;
 mod generator;
@@ -58,8 +60,8 @@ fn run(mut next: impl FnMut(&Model) -> Option<Operation>) -> Result<usize, Failu
             continue;
         }
 
-        let facts = site.observe();
-        let violations = model.violations(&facts);
+        let (facts, mut violations) = site.observe();
+        violations.extend(model.violations(&facts));
         if !violations.is_empty() {
             return Err(Failure { steps, violations });
         }

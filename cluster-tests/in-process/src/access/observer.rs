@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 
+use super::agreement::Visits;
 use super::operation::{Name, Secret};
 use super::site::{COMPONENT, NODE, Site, accepted, basic, password};
 use crate::harness::user::{MUC, pubsub};
@@ -39,18 +40,20 @@ pub(super) enum Fact {
 }
 
 impl Site {
-    pub(super) fn observe(&self) -> BTreeSet<Fact> {
+    /// Returns the facts, and where the node's own reports disagree with them.
+    pub(super) fn observe(&self) -> (BTreeSet<Fact>, Vec<String>) {
         let mut facts = BTreeSet::new();
 
         let clients = self.log_in(&mut facts);
-        self.chat(&clients, &mut facts);
+        let visits = self.chat(&clients, &mut facts);
+        let disagreements = self.disagreements(&visits, &facts);
         clients.values().for_each(|client| client.close());
 
         self.call_api(&mut facts);
         self.connect_components(&mut facts);
         self.await_webhook(&mut facts);
         self.read_record(&mut facts);
-        facts
+        (facts, disagreements)
     }
 
     /// Returns a client of each user who can log in.
@@ -65,7 +68,7 @@ impl Site {
         clients
     }
 
-    fn chat(&self, clients: &BTreeMap<Name, User>, facts: &mut BTreeSet<Fact>) {
+    fn chat(&self, clients: &BTreeMap<Name, User>, facts: &mut BTreeSet<Fact>) -> Visits {
         let rooms = self
             .node
             .openfire()
@@ -96,12 +99,29 @@ impl Site {
             received.entry(name).or_default().extend(client.settle());
         }
 
+        let mut visits = Visits {
+            users: clients.keys().copied().collect(),
+            rooms: rooms
+                .items()
+                .iter()
+                .map(|room| room.str().to_owned())
+                .collect(),
+            affiliations: BTreeMap::new(),
+        };
         for (name, client) in clients {
             let earlier = received.remove(name).unwrap_or_default();
             for stanza in earlier.iter().chain(&client.settle()) {
-                facts.extend(interpret(name, stanza, &text));
+                let fact = interpret(name, stanza, &text);
+                if let Some(Fact::Enters(_, room)) = &fact {
+                    let affiliation = stanza.one("item").attr("affiliation");
+                    visits
+                        .affiliations
+                        .insert((name, room.clone()), affiliation.to_owned());
+                }
+                facts.extend(fact);
             }
         }
+        visits
     }
 
     fn call_api(&self, facts: &mut BTreeSet<Fact>) {

@@ -6,7 +6,7 @@ pub(super) type Name = &'static str;
 pub(super) type Secret = u32;
 pub(super) type Scopes = &'static [&'static str];
 
-pub(super) const LOCAL_USERS: [Name; 3] = ["ann", "bob", "cem"];
+pub(super) const LOCAL_USERS: [Name; 3] = ["ann.lee", "bob.roe", "cem.kaya"];
 pub(super) const DIRECTORY_USERS: [Name; 2] = ["rae", "tim"];
 pub(super) const GROUPS: [Name; 2] = ["Sales", "Staff"];
 pub(super) const DELEGATED_SCOPES: Scopes = &["users:read", "groups:read", "keys:write"];
@@ -17,8 +17,8 @@ pub(super) const TEMPORARY_DAYS: u32 = 2;
 /// members-only room `board`.
 pub(super) const SETUP: [Operation; 4] = [
     Operation::Import,
-    Operation::SetPassword("ann", 1),
-    Operation::SetPassword("bob", 2),
+    Operation::SetPassword("ann.lee", 1),
+    Operation::SetPassword("bob.roe", 2),
     Operation::CreateRoom("lobby", false),
 ];
 

@@ -581,13 +581,13 @@ fn edit_entries(entries: &mut Entries, change: &DirectoryChange) -> Option<()> {
 
 fn dump() -> Vec<Value> {
     let account = |name: &str| json!({"user": {"username": name, "credentials": [], "properties": [], "locked": false}});
-    let mut board = company::room("board", &["ann"]);
+    let mut board = company::room("board", &["ann.lee"]);
     board["room"]["settings"]["members_only"] = true.into();
 
     vec![
-        account("ann"),
-        account("bob"),
-        json!({"group": {"name": "Sales", "shared": false, "admins": [], "members": ["ann"]}}),
+        account("ann.lee"),
+        account("bob.roe"),
+        json!({"group": {"name": "Sales", "shared": false, "admins": [], "members": ["ann.lee"]}}),
         board,
     ]
 }

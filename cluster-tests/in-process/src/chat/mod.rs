@@ -21,4 +21,4 @@ mod sending;
 mod support;
 mod updates;
 
-pub(crate) use support::Receiver;
+pub(crate) use support::{Receiver, visible_text};

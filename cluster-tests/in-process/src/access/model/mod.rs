@@ -371,7 +371,8 @@ impl Model {
 
     /// Only the first import grants anything.
     fn import(&mut self) {
-        let [ann, _, sales, board] = ["ann", "bob", "Sales", "board"].map(|name| self.create(name));
+        let [ann, _, sales, board] =
+            ["ann.lee", "bob.roe", "Sales", "board"].map(|name| self.create(name));
         self.items[board].is_members_only = true;
 
         self.set_member(sales, ann, true);

@@ -14,6 +14,7 @@ use std::fmt::Debug;
 
 pub(super) use serde_json::{Value, json};
 
+pub(crate) use self::html::visible_text;
 pub(crate) use self::webhooks::Receiver;
 pub(super) use self::{
     api::*, audit::*, dialogue::*, fixtures::*, html::*, stanzas::*, streaming::*, values::*,
