@@ -6,7 +6,7 @@
 use crate::affiliations::Affiliation;
 use crate::groups::Group;
 use crate::pubsub::{self, Node};
-use crate::rooms::{SETTINGS, Settings, Strict, Switch};
+use crate::rooms::{SETTINGS, Setting, Settings, Strict, Switch};
 use crate::rosters::{Contact, Subscription};
 
 use super::Digest;
@@ -21,15 +21,16 @@ pub struct Restriction {
 
 impl Restriction {
     pub fn all() -> impl Iterator<Item = Self> {
-        SETTINGS.iter().filter_map(|setting| {
-            let switch = setting.switch()?;
-            let Strict { is_on, name } = switch.strict?;
-            Some(Self {
+        let switches = SETTINGS.iter().filter_map(Setting::switch);
+        let mut all = Vec::from_iter(switches.filter_map(|switch| Some((switch, switch.strict?))));
+        all.sort_by_key(|(_, strict)| strict.position);
+
+        all.into_iter()
+            .map(|(switch, Strict { is_on, name, .. })| Self {
                 name,
                 switch,
                 is_on,
             })
-        })
     }
 
     fn holds_in(&self, settings: &Settings) -> bool {

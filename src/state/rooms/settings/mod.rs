@@ -53,6 +53,8 @@ pub struct Strict {
     pub is_on: bool,
     /// Completes "the room is". Tombstones store its digest.
     pub name: &'static str,
+    /// A tombstone stores a room's restrictions in this order.
+    pub position: u8,
 }
 
 /// The two options of a switch in the XMPP form.

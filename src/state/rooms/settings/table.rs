@@ -111,7 +111,7 @@ settings! {
         label: "Listed in the room directory",
     } = Switch {
         on_for: &[Client, Console, Document],
-        strict: Some(Strict { is_on: false, name: "unlisted" }),
+        strict: Some(Strict { is_on: false, name: "unlisted", position: 3 }),
         choice: None,
     };
 
@@ -123,7 +123,7 @@ settings! {
         label: "Users may register with the room",
     } = Switch {
         on_for: &[Client, Console],
-        strict: Some(Strict { is_on: false, name: "without registration" }),
+        strict: Some(Strict { is_on: false, name: "without registration", position: 5 }),
         choice: None,
     };
 
@@ -135,7 +135,7 @@ settings! {
         label: "Real JIDs are visible to all occupants",
     } = Switch {
         on_for: &[Client, Console],
-        strict: Some(Strict { is_on: false, name: "semi-anonymous" }),
+        strict: Some(Strict { is_on: false, name: "semi-anonymous", position: 4 }),
         choice: Some(Choice { label: "Who may discover real JIDs", off: "moderators", on: "anyone" }),
     };
 
@@ -157,7 +157,7 @@ settings! {
         label: "Occupants may invite others",
     } = Switch {
         on_for: &[],
-        strict: Some(Strict { is_on: false, name: "without invitations by occupants" }),
+        strict: Some(Strict { is_on: false, name: "without invitations by occupants", position: 6 }),
         choice: None,
     };
 
@@ -204,7 +204,7 @@ settings! {
         label: "Members-only",
     } = Switch {
         on_for: &[],
-        strict: Some(Strict { is_on: true, name: "members-only" }),
+        strict: Some(Strict { is_on: true, name: "members-only", position: 1 }),
         choice: None,
     };
 
@@ -216,7 +216,7 @@ settings! {
         label: "Moderated: only occupants with voice may send messages",
     } = Switch {
         on_for: &[],
-        strict: Some(Strict { is_on: true, name: "moderated" }),
+        strict: Some(Strict { is_on: true, name: "moderated", position: 2 }),
         choice: None,
     };
 
