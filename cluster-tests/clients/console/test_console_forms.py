@@ -69,7 +69,7 @@ def test_rules_are_edited_ordered_and_explained(node, admin, console):
     assert admin.post("rules", outdated).status_code == 409
     console.post("rules", "change", rule=second, step="disable")
     assert "ann may not reach bob. Rule 2 decides" in answer()
-    assert "There is no user “nobody”" in text(admin.get("rules?from=ann&to=nobody"))
+    assert "There is no account “nobody”" in text(admin.get("rules?from=ann&to=nobody"))
 
     submit(admin, f"rules?do=edit&rule={first}", {"to-name": "Old"})
     assert "1 communication rule for this group" in text(admin.get("group?name=Old&do=delete"))
@@ -88,8 +88,8 @@ def test_a_room_is_shared_with_a_group_that_appears_by_name(node, admin, console
     granted = console.post("room", "grant", name=ROOM, tab="people", who="Art, Music", affiliation="member")
     assert "Art, Music group member" in text(granted) and "members-only" not in text(admin.get("bookmarks"))
     assert "joined automatically member" in text(admin.get("group?name=Art, Music"))
-    [group_jid] = re.findall('name="who" value="([^"]*/[^"]*)"', granted.text)
-    assert "of Art, Music in staff was removed" in text(console.post("room", "revoke", name=ROOM, who=group_jid, affiliation="member"))
+    [group_jid] = set(re.findall('name="who" value="([^"]*/[^"]*)"', granted.text))
+    assert "of the group Art, Music in staff was removed" in text(console.post("room", "revoke", name=ROOM, who=group_jid, affiliation="member"))
 
     outdated = admin.form(edit)
     assert submit(admin, edit, {"users": "nobody"}).status_code == 422

@@ -94,7 +94,8 @@ def test_groups_show_their_source_and_offer_only_sharing(slapd, node, console):
     sync(slapd, node, delete("Old"))
     names = ("Local", "Sales", "Old")
     assert [console.value("groups", f"source-{name}") for name in names] == ["", "directory", "removed from the directory"]
-    assert [console.actions(f"group?name={name}") for name in names] == [{"add", "remove", "edit", "delete"}, {"edit"}, {"edit", "delete"}]
+    local = {"add", "remove", "selection", "edit", "rename", "delete"}
+    assert [console.actions(f"group?name={name}") for name in names] == [local, {"selection", "edit"}, {"edit", "delete"}]
     assert dn("Sales") in console.page("group?name=Sales")
     assert "was updated" in console.send("group?name=Sales", "edit", about="twolines", shared="on")
     assert node.api("GET", "/groups/Sales").json()["shared"]

@@ -207,6 +207,7 @@ SETUP = {
     "docs/guides/client-authentication.md": [prepare_mira],
     "docs/guides/contacts.md": [prepare_mira, prepare_tobias],
     "docs/guides/dumps.md": [prepare_dump],
+    "docs/guides/help-desk.md": [prepare_mira, prepare_tobias],
     "docs/guides/login-tokens.md": [prepare_chat],
     "docs/guides/manifests.md": [prepare_mira, prepare_tobias],
     "docs/guides/message-feed.md": [prepare_chat],
@@ -235,7 +236,7 @@ ISOLATED = {
     "docs/operations/troubleshooting.md",
     *(f"docs/guides/{name}.md" for name in ("administrators", "api-keys", "csv-import", "personal-data", "profiles", "users")),
     *(f"docs/guides/{name}.md" for name in ("chat", "chat-history", "login-tokens", "message-feed")),
-    *(f"docs/guides/{name}.md" for name in ("client-authentication", "contacts", "files-and-calls")),
+    *(f"docs/guides/{name}.md" for name in ("client-authentication", "contacts", "files-and-calls", "help-desk")),
     *(f"docs/guides/{name}.md" for name in ("command-line", "communication-rules", "ldap", "migration", "push", "sso")),
     *(f"docs/guides/{name}.md" for name in ("manifests", "migration-repeat", "recording", "retraction", "revoking-access", "rooms")),
 }

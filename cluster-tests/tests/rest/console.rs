@@ -395,7 +395,7 @@ fn every_form_applies_its_change() {
         "user?name=mira&tab=contacts",
         "add-contact",
         &[("jid", "ben@example.org"), ("nickname", "Benny")],
-        "ben@example.org was added to the roster of mira",
+        "ben was added to the roster of mira",
     );
     assert!(contacts.contains("Benny") && contacts.contains("Both (mutual presence)"));
     done(
@@ -460,7 +460,11 @@ fn every_form_applies_its_change() {
     done(
         &format!("{room}&tab=settings"),
         "settings",
-        &[("title", "Green tea"), ("most", "9"), ("moderated", "on")],
+        &[
+            ("naturalName", "Green tea"),
+            ("maxUsers", "9"),
+            ("moderated", "on"),
+        ],
         "The settings were saved",
     );
     done(

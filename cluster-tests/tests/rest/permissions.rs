@@ -165,7 +165,8 @@ fn the_console_shows_a_delegated_administrator_only_permitted_pages_and_forms() 
         .map(|(name, value)| (name.as_str(), value.as_str()));
     let late: Vec<_> = hidden.chain([("name", "late"), ("owner", "ben")]).collect();
     let response = mira.send(&to, &late);
-    assert!(response.header("location").unwrap().starts_with("login"));
+    assert_eq!(response.status, 401);
+    assert!(response.text().contains("Your session has ended"));
     assert_eq!(node.client().get("/chatrooms/late").status, 404);
 }
 

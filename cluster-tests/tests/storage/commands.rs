@@ -206,12 +206,12 @@ const TOUR: &[(&str, &str, &str)] = &[
     ),
     ("room list --type all -q", "", "a\nb\ntea\n"),
     (
-        "room affiliation add tea members tobias@example.org ann@example.org",
+        "room affiliation add tea members tobias@example.org ann@elsewhere.example",
         "",
         "",
     ),
     (
-        "room affiliation remove tea members ann@example.org",
+        "room affiliation remove tea members ann@elsewhere.example",
         "",
         "",
     ),

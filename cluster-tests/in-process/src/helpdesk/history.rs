@@ -80,7 +80,7 @@ fn an_undeleted_account_or_room_has_its_deletion_in_its_history() {
 
     let mut desk = Desk::new(&node);
     desk.open("user?name=farah&tab=history")
-        .says("admin deleted user farah");
+        .says("full jid was farah");
     desk.open(&format!("room?name={ROOM}&tab=history"))
         .says("destroyed MUC room deals");
 }
