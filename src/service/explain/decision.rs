@@ -22,6 +22,7 @@ pub struct UserExplanation {
 
 /// Whether something is allowed, and what decides that.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
 pub struct Decision {
     pub allowed: bool,
     pub cause: Cause,
