@@ -3,6 +3,7 @@
 
 import json
 import re
+from collections.abc import Callable
 
 ROOM_FORM_LABELS = {
     "Name": "Room name",
@@ -27,7 +28,36 @@ ROOM_FORM_LABELS = {
 }
 """The labels of the room configuration form in 0.2.0, and since 0.3.0."""
 
-MEANT: list[tuple[int, str, str, str, str]] = [
+ROOM_FORM = {
+    "muc#roomconfig_roomname": "Title",
+    "muc#roomconfig_roomdesc": "Description",
+    "muc#roomconfig_roomsecret": "Password",
+    "muc#roomconfig_maxusers": "Maximum occupants",
+    "muc#roomconfig_persistentroom": "Persistent: kept when the last occupant leaves",
+    "muc#roomconfig_publicroom": "Listed in the room directory",
+    "x-muc#roomconfig_registration": "Users may register with the room",
+    "muc#roomconfig_whois": "Who may discover real JIDs",
+    "muc#roomconfig_changesubject": "Occupants may change the subject",
+    "muc#roomconfig_allowinvites": "Occupants may invite others",
+    "x-muc#roomconfig_canchangenick": "Occupants may change their nicknames",
+    "muc#roomconfig_enablearchiving": "Archive messages",
+    "x-muc#roomconfig_reservednick": "Members must use their registered nickname",
+    "muc#roomconfig_membersonly": "Members-only",
+    "muc#roomconfig_moderatedroom": "Moderated: only occupants with voice may send messages",
+    "muc#roomconfig_presencebroadcast": "Roles whose presence is broadcast",
+    "muc#roomconfig_allowpm": "Who may send private messages",
+    "muc#roomconfig_passwordprotectedroom": "Require the password",
+}
+"""The settings in the room configuration form since 0.7.0, in their order and with their labels."""
+
+
+def rearranged(settings: re.Match[str]) -> str:
+    fields = {var: rest for rest, var in re.findall(r"<field label='[^']*'( [^>]*var='([^']*)'.*?</field>)", settings[0])}
+    assert fields.keys() == ROOM_FORM.keys()
+    return "".join(f"<field label='{label}'{fields[var]}" for var, label in ROOM_FORM.items())
+
+
+MEANT: list[tuple[int, str, str, str | Callable[[re.Match[str]], str], str]] = [
     (2, "archive of tea", r" to='[^']*'(?= type='groupchat')", "", "a room's archive has messages as the room got them, for nobody in particular"),
     (2, "finds", r"(?<=</x>)<stanza-id [^>]*></stanza-id>(?=<delay)", "", "an invitation is in no archive, so it has no place there"),
     (2, "configuration", r"(from='tea(\w+)@.*?)(<field label='Admins'.*?)?(?=</x></query></iq>)", r"\1<field label='Admins' type='jid-multi' var='muc#roomconfig_roomadmins'><value>cid\2@example.org</value></field><field label='Owners' type='jid-multi' var='muc#roomconfig_roomowners'><value>ann\2@example.org</value></field>", "the form of a room also has its people"),
@@ -37,6 +67,7 @@ MEANT: list[tuple[int, str, str, str, str]] = [
     (3, "configuration", "<title>Settings of the room<", "<title>Room configuration<", "titles follow XEP-0045"),
     (3, "own nickname", "<title>Registration with the room<", "<title>Room registration<", "titles follow XEP-0045"),
     (5, "enters", "(?<=type='error'>)(?=<error)", "<x xmlns='http://jabber.org/protocol/muc'></x>", "clients recognise a refused join by this element"),
+    (7, "configuration", "<field label='[^']+'.*?(?=<field label='Room admins')", rearranged, "the form and the console share one table of settings"),
 ]
 """Intended differences: the format whose release introduced it, the questions it applies to, the text in the old answer, its
 replacement, and the reason. The three in the middle are regular expressions for `re.sub`."""
