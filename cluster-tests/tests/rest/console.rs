@@ -464,6 +464,8 @@ fn every_form_applies_its_change() {
             ("naturalName", "Green tea"),
             ("maxUsers", "9"),
             ("moderated", "on"),
+            ("persistent", "on"),
+            ("allowPM", "anyone"),
         ],
         "The settings were saved",
     );

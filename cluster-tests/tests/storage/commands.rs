@@ -220,11 +220,15 @@ const TOUR: &[(&str, &str, &str)] = &[
         "",
         "JID\ntobias@example.org\n",
     ),
-    ("room affiliation set tea outcasts bob@example.org", "", ""),
+    (
+        "room affiliation set tea outcasts bob@elsewhere.example",
+        "",
+        "",
+    ),
     (
         "room affiliation list tea outcasts -q",
         "",
-        "bob@example.org\n",
+        "bob@elsewhere.example\n",
     ),
     ("room invite tea tobias --reason Tea_is_served", "", ""),
     (

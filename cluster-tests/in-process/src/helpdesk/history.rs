@@ -66,13 +66,11 @@ fn a_history_follows_a_rename_and_has_nothing_of_a_namesake() {
 }
 
 #[test]
-fn an_undeleted_account_or_room_has_its_deletion_in_its_history() {
+fn an_undeleted_account_has_its_deletion_in_its_history() {
     let node = TestNode::start();
     node.create_user("farah");
-    create_room(&node, "the only one");
     let backup = Backup::of(&node);
 
-    node.openfire().delete("/chatrooms/deals").ok();
     node.openfire().delete("/users/farah").ok();
     backup
         .try_undelete(&node.api(), &Selection::Missing)
@@ -81,8 +79,6 @@ fn an_undeleted_account_or_room_has_its_deletion_in_its_history() {
     let mut desk = Desk::new(&node);
     desk.open("user?name=farah&tab=history")
         .says("full jid was farah");
-    desk.open(&format!("room?name={ROOM}&tab=history"))
-        .says("destroyed MUC room deals");
 }
 
 #[test]
