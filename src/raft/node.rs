@@ -75,7 +75,6 @@ pub(super) struct Inner<R: Replica> {
     pub tracker: Arc<ApplyTracker>,
     pub divergence: DivergenceGuard,
     pub workers: Workers,
-    pub findings: Findings,
     /// `None` once the node is closed.
     pub running: Mutex<Option<Running>>,
 }
@@ -113,7 +112,7 @@ impl<R: Replica> RaftNode<R> {
 
     /// The results of this node's health checks, from all layers.
     pub fn findings(&self) -> &Findings {
-        &self.inner.findings
+        self.inner.workers.findings()
     }
 
     /// See [`Writer::flush_delay`].

@@ -11,7 +11,6 @@ use hearth_actors::{Actors, Replica};
 use hearth_base::clock::{CLUSTER_CLOCK, LocalClocks};
 use hearth_base::config::Store;
 use hearth_base::shared::Shared;
-use hearth_base::telemetry::health::Findings;
 use hearth_base::worker::{Worker, Workers};
 use hearth_state::Table;
 use hearth_store::engine::{Engine, Keyspace, Op};
@@ -300,7 +299,6 @@ async fn start<R: Replica>(
         tracker,
         divergence,
         workers,
-        findings: Findings::default(),
         running: Mutex::new(Some(running)),
     };
     let node = RaftNode {

@@ -364,15 +364,6 @@ impl Task for Expiry {
         Ok(Next::Idle)
     }
 
-    fn step_down(&mut self) {
-        if self.kind == Kind::Archive {
-            self.manager
-                .backend
-                .findings()
-                .clear(Check::PendingRetention);
-        }
-    }
-
     async fn woken(&mut self) {
         let (cluster, since) = (&self.manager.backend.cluster, Instant::now());
         loop {

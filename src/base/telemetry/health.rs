@@ -13,9 +13,9 @@
 //! findings.clear(Check::FileReplication);
 //! ```
 //!
-//! A finding stays until it is replaced or cleared, so a leader-only worker clears its own in
-//! `Task::step_down`. The worker names the check in `Worker::checks`, so that its silence before the
-//! first run ends no incident. Failing workers are reported without any of this.
+//! A finding stays until it is replaced or cleared. The worker names the check in `Worker::checks`, so that
+//! its silence before the first run ends no incident, and so that a leader's finding is cleared when it steps down.
+//! Failing workers are reported without any of this.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -456,6 +456,14 @@ impl Findings {
 
     pub fn clear(&self, check: Check) {
         self.lock().remove(&check);
+    }
+
+    /// Clears what only a leader reports of these checks. What the node has found about itself stays.
+    pub(crate) fn clear_as_former_leader(&self, checks: &[Check]) {
+        self.lock().retain(|check, finding| {
+            let is_leaders = check.runner() == Runner::Leader || finding.is_for_cluster;
+            !(is_leaders && checks.contains(check))
+        });
     }
 
     /// Reports a warning, or clears the check if there is no message.

@@ -27,7 +27,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::clock::Timestamp;
 use crate::sync::{Mutex, MutexGuard};
-use crate::telemetry::health::Check;
+use crate::telemetry::health::{Check, Findings};
 
 /// How often a leader-only worker on a follower checks whether its node has been elected.
 const STANDBY_POLL: Duration = Duration::from_secs(1);
@@ -73,7 +73,7 @@ pub trait Task: Send + 'static {
     }
 
     /// Called when the node of a leader-only worker has lost leadership. Drop what only the leader
-    /// may hold, such as health findings.
+    /// may hold. The findings of its [checks](Worker::checks) are cleared without this.
     fn step_down(&mut self) {}
 
     /// Whether the run that has just returned `next` has brought the worker's [checks](Worker::checks) up to date.
@@ -171,6 +171,7 @@ impl Worker {
     }
 
     /// Names the health checks that it runs. They count as [unchecked](Workers::unchecked) until its first result.
+    /// What only a leader can find is cleared when its node steps down.
     pub fn checks(mut self, checks: &'static [Check]) -> Self {
         self.checks = checks;
         self
@@ -211,6 +212,7 @@ type RunRequest = oneshot::Sender<Result<Next, String>>;
 #[derive(Clone)]
 pub struct Workers {
     is_leader: IsLeader,
+    findings: Findings,
     registry: Arc<Mutex<Registry>>,
 }
 
@@ -229,8 +231,14 @@ impl Workers {
     pub fn new(is_leader: impl Fn() -> bool + Send + Sync + 'static) -> Self {
         Self {
             is_leader: Arc::new(is_leader),
+            findings: Findings::default(),
             registry: Arc::default(),
         }
+    }
+
+    /// The health findings of the node.
+    pub fn findings(&self) -> &Findings {
+        &self.findings
     }
 
     /// Starts a worker on the current tokio runtime. Does nothing after [`Workers::shutdown`].
@@ -244,7 +252,7 @@ impl Workers {
             return;
         }
         let (requests, requested) = mpsc::channel(1);
-        let runner = Runner::new(worker, Arc::clone(&self.is_leader), requested);
+        let runner = Runner::new(worker, self, requested);
         registry.requests.push((worker.name, requests));
         registry
             .has_checked
@@ -323,7 +331,7 @@ impl Workers {
 pub async fn run_unregistered(task: impl Task) {
     let runner = Runner::new(
         Worker::per_node("test"),
-        Arc::new(|| true),
+        &Workers::new(|| true),
         mpsc::channel(1).1,
     );
     runner.run(Box::new(task)).await;
@@ -332,6 +340,7 @@ pub async fn run_unregistered(task: impl Task) {
 struct Runner {
     worker: Worker,
     is_leader: IsLeader,
+    findings: Findings,
     status: watch::Sender<WorkerStatus>,
     requests: mpsc::Receiver<RunRequest>,
     /// The request that the next run answers.
@@ -343,7 +352,7 @@ struct Runner {
 }
 
 impl Runner {
-    fn new(worker: Worker, is_leader: IsLeader, requests: mpsc::Receiver<RunRequest>) -> Self {
+    fn new(worker: Worker, workers: &Workers, requests: mpsc::Receiver<RunRequest>) -> Self {
         let status = WorkerStatus {
             name: worker.name.to_owned(),
             leader_only: worker.leader_only,
@@ -351,7 +360,8 @@ impl Runner {
         };
         Self {
             worker,
-            is_leader,
+            is_leader: Arc::clone(&workers.is_leader),
+            findings: workers.findings.clone(),
             status: watch::Sender::new(status),
             requests,
             request: None,
@@ -381,6 +391,7 @@ impl Runner {
             }
             self.has_checked.store(false, Ordering::Release);
             task.step_down();
+            self.findings.clear_as_former_leader(self.worker.checks);
             self.end_failures();
         }
     }

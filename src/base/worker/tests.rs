@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::SeqCst};
 use tokio::time::timeout;
 
 use super::*;
+use crate::telemetry::health::Severity::Warning;
 
 const TICK: Duration = Duration::from_millis(5);
 
@@ -66,6 +67,29 @@ async fn a_leader_only_worker_runs_only_while_its_node_leads() {
     leads.store(false, SeqCst);
     until(|| leader.step_downs.load(SeqCst) == 1).await;
     assert_eq!(workers.statuses()[0].failing_since, None);
+}
+
+#[tokio::test]
+async fn a_former_leader_reports_only_what_it_has_found_about_itself() {
+    let leads = Arc::new(AtomicBool::new(true));
+    let is_leader = Arc::clone(&leads);
+    let workers = Workers::new(move || is_leader.load(SeqCst));
+    let checks = &[Check::Webhooks, Check::FileReplication, Check::Damage];
+    let probe = spawn(
+        &workers,
+        Worker::leader_only("a").checks(checks).every(TICK),
+    );
+    until(|| probe.runs.load(SeqCst) > 0).await;
+
+    let findings = workers.findings();
+    findings.report(Check::Webhooks, Warning, "of the leader");
+    findings.report_for_cluster(Check::Damage, Warning, "of the leader");
+    findings.report(Check::FileReplication, Warning, "of the node");
+    leads.store(false, SeqCst);
+
+    until(|| !findings.has(Check::Webhooks)).await;
+    assert!(!findings.has(Check::Damage));
+    assert!(findings.has(Check::FileReplication));
 }
 
 #[tokio::test]

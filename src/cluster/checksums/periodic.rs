@@ -106,7 +106,6 @@ impl Task for StateComparison {
 
     fn step_down(&mut self) {
         self.diverged.clear();
-        self.cluster.findings().clear(Check::Divergence);
     }
 }
 

@@ -127,10 +127,4 @@ impl Task for StateChecks {
         }
         std::future::ready(Ok(Next::Idle))
     }
-
-    fn step_down(&mut self) {
-        for check in Self::CHECKS {
-            self.0.findings().clear(*check);
-        }
-    }
 }

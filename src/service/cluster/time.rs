@@ -88,8 +88,4 @@ impl Task for TimeCheck {
         self.0.findings().set_warning(Check::ClusterTime, warning);
         Ok(Next::Idle)
     }
-
-    fn step_down(&mut self) {
-        self.0.findings().clear(Check::ClusterTime);
-    }
 }

@@ -107,7 +107,6 @@ impl Task for LdapSync {
 
     fn step_down(&mut self) {
         self.settings = None;
-        self.manager.backend.findings().clear(Check::LdapSync);
     }
 }
 

@@ -140,7 +140,6 @@ impl Task for Dispatcher {
 
     fn step_down(&mut self) {
         self.senders.clear();
-        self.manager.backend.findings().clear(Check::Webhooks);
     }
 }
 

@@ -72,10 +72,6 @@ impl Task for Expiry {
         service.findings().set_warning(Check::Components, warning);
         Ok(next)
     }
-
-    fn step_down(&mut self) {
-        self.0.service.findings().clear(Check::Components);
-    }
 }
 
 /// Takes the first messages from a component's queue. The error goes to the session that sent each, or else to

@@ -142,7 +142,6 @@ impl Task for Notifier {
         self.devices.clear();
         self.services.clear();
         self.results.clear();
-        self.server.service.findings().clear(Check::Push);
     }
 }
 

@@ -217,10 +217,6 @@ impl Task for Expiry {
             .set_warning(Check::Federation, summarise(delays));
         Ok(Next::Idle)
     }
-
-    fn step_down(&mut self) {
-        self.0.service.findings().clear(Check::Federation);
-    }
 }
 
 fn timeout_error(link: &LinkId, timeout: Duration) -> StanzaError {
