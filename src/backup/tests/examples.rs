@@ -175,6 +175,46 @@ fn what_a_restore_undoes_is_listed_under_the_restored_names() {
 }
 
 #[test]
+fn a_restore_lists_revoked_components_and_changed_federation_rules() {
+    use hearth_state::components::{Command, Credentials, SharedSecret};
+    use hearth_state::federation::{self, Policy, Rule};
+
+    let named = |name: &str| hearth_base::jid::Domain::parse(name).unwrap();
+    let credentials = |name: &str, secret: &str| Credentials {
+        domain: named(name),
+        secret: SharedSecret(secret.into()),
+    };
+    let mut world = hearth_state::testing::World::with_users(&[]);
+    for name in ["bot.example.org", "kept.example.org", "sms.example.org"] {
+        world
+            .apply(Command::Create(credentials(name, "old")))
+            .outcome
+            .unwrap();
+    }
+    let restored = world.state.clone();
+
+    let deny = Rule {
+        policy: Policy::Deny,
+        dialback: false,
+    };
+    let changes: [hearth_state::Command; 3] = [
+        Command::Delete(named("bot.example.org")).into(),
+        Command::SetSecret(credentials("sms.example.org", "new")).into(),
+        federation::Command::SetRule((named("spam.example"), deny)).into(),
+    ];
+    for change in changes {
+        world.apply(change).outcome.unwrap();
+    }
+
+    let expected = [
+        "the deletion of the component bot.example.org",
+        "the new secret of the component sms.example.org",
+        "a change of the federation rules",
+    ];
+    assert_eq!(compare(&restored, &world.state, &domain()), expected);
+}
+
+#[test]
 fn an_unrelated_cluster_does_not_enter_the_archive() {
     let (site, mut follower) = followed();
     let files = site.files("");

@@ -20,24 +20,72 @@ use hearth_state::rosters::Subscription;
 use hearth_state::undeletions::Digest;
 use hearth_state::undeletions::restrictive::{self, Restriction};
 use hearth_state::users::User;
-use hearth_state::{State, Table};
+use hearth_state::{CollectionId, State, Table};
 
 use super::fates::Fates;
 
 /// How many ids of messages a line has.
 const NAMED_MESSAGES_MAX: usize = 100;
 
+/// In the order of the list.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Topic {
+    Accounts,
+    Credentials,
+    Components,
+    Groups,
+    Rooms,
+    Nodes,
+    Deletions,
+    CommunicationRules,
+    FederationRules,
+    Messages,
+}
+
+fn topic_of(collection: CollectionId) -> Option<Topic> {
+    use CollectionId::*;
+
+    match collection {
+        Users | Lockouts | Rosters | Blocks | Devices | LoginTokens | Identities => {
+            Some(Topic::Accounts)
+        }
+        Keys | Properties => Some(Topic::Credentials),
+        Components => Some(Topic::Components),
+        Groups => Some(Topic::Groups),
+        Rooms => Some(Topic::Rooms),
+        PubSub => Some(Topic::Nodes),
+        Webhooks | Files => Some(Topic::Deletions),
+        CommunicationRules => Some(Topic::CommunicationRules),
+        Federation => Some(Topic::FederationRules),
+        Messages => Some(Topic::Messages),
+
+        // They give no access.
+        Vcards | Private | Services | SharedBookmarks | Certificates => None,
+        // They end or expire by themselves.
+        Sessions | Logins | KnownNetworks => None,
+        // Records of the cluster's operation. The restore itself lists the jobs that it stops.
+        Audit | Nodes | Changes | Jobs | Cleanups | Undeletions | Atomic => None,
+    }
+}
+
 pub(crate) fn compare(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
     let fates = Fates::since(restored, latest, domain);
 
-    let mut undone = accounts(restored, latest, &fates, domain);
-    undone.extend(credentials(restored, latest));
-    undone.extend(groups(restored, latest, &fates));
-    undone.extend(rooms(restored, latest, &fates));
-    undone.extend(nodes(restored, latest, &fates));
-    undone.extend(deletions(restored, latest));
-    undone.extend(rules(restored, latest, &fates));
-    undone.extend(removed_messages(restored, latest));
+    let mut undone = Vec::new();
+    for topic in CollectionId::parts(topic_of) {
+        match topic {
+            Topic::Accounts => undone.extend(accounts(restored, latest, &fates, domain)),
+            Topic::Credentials => undone.extend(credentials(restored, latest)),
+            Topic::Components => undone.extend(components(restored, latest)),
+            Topic::Groups => undone.extend(groups(restored, latest, &fates)),
+            Topic::Rooms => undone.extend(rooms(restored, latest, &fates)),
+            Topic::Nodes => undone.extend(nodes(restored, latest, &fates)),
+            Topic::Deletions => undone.extend(deletions(restored, latest)),
+            Topic::CommunicationRules => undone.extend(rules(restored, latest, &fates)),
+            Topic::FederationRules => undone.extend(federation_rules(restored, latest)),
+            Topic::Messages => undone.extend(removed_messages(restored, latest)),
+        }
+    }
     undone
 }
 
@@ -84,6 +132,20 @@ fn credentials(restored: &State, latest: &State) -> Vec<String> {
 
     if API_SECRET.get(restored) != API_SECRET.get(latest) {
         undone.push("the change of the API secret".to_owned());
+    }
+    undone
+}
+
+fn components(restored: &State, latest: &State) -> Vec<String> {
+    let mut undone = Vec::new();
+    for (domain, component) in restored.components.iter() {
+        match latest.components.get(domain) {
+            None => undone.push(format!("the deletion of the component {domain}")),
+            Some(later) if later.secret != component.secret => {
+                undone.push(format!("the new secret of the component {domain}"));
+            }
+            Some(_) => {}
+        }
     }
     undone
 }
@@ -251,6 +313,11 @@ fn rules(restored: &State, latest: &State, fates: &Fates) -> Option<String> {
 
     let is_unchanged = later.eq(restored.communication_rules.list().iter().cloned());
     (!is_unchanged).then(|| "a change of the communication rules".to_owned())
+}
+
+fn federation_rules(restored: &State, latest: &State) -> Option<String> {
+    let is_unchanged = restored.federation.rules().eq(latest.federation.rules());
+    (!is_unchanged).then(|| "a change of the federation rules".to_owned())
 }
 
 /// What returns although it may give access or leak data.

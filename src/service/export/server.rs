@@ -7,7 +7,6 @@ use std::io;
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Domain};
-use hearth_state::State;
 use hearth_state::affiliations::{Affiliate, Affiliation};
 use hearth_state::groups::Role;
 use hearth_state::messages::Archived;
@@ -15,6 +14,7 @@ use hearth_state::properties::CLUSTER_KEY;
 use hearth_state::pubsub::{Host, Node as Stored};
 use hearth_state::rooms::{Address, Room as StoredRoom};
 use hearth_state::services::label;
+use hearth_state::{CollectionId, State};
 use hearth_xml::XmlWriter;
 
 use super::{ExportSource, lost_groups};
@@ -34,10 +34,69 @@ pub(crate) const PUBLISHED_AT_ATTRIBUTE: &str = "h:at";
 /// The maximum size of the PubSub items in one JSON object, in bytes.
 const ITEM_BATCH_BYTES: u64 = 256 << 10;
 
+/// In the order of the document, in which a section refers only to earlier ones.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Section {
+    Services,
+    Groups,
+    Rooms,
+    Nodes,
+    RoomMessages,
+    Bookmarks,
+    CommunicationRules,
+    FederationRules,
+    Properties,
+}
+
+fn section_of(collection: CollectionId) -> Option<Section> {
+    use CollectionId::*;
+
+    match collection {
+        Services => Some(Section::Services),
+        Groups => Some(Section::Groups),
+        Rooms => Some(Section::Rooms),
+        PubSub => Some(Section::Nodes),
+        Messages => Some(Section::RoomMessages),
+        SharedBookmarks => Some(Section::Bookmarks),
+        CommunicationRules => Some(Section::CommunicationRules),
+        Federation => Some(Section::FederationRules),
+        Properties => Some(Section::Properties),
+
+        // Written with each account, as are its own nodes and messages.
+        Users | Lockouts | Rosters | Vcards | Private | Blocks => None,
+        // Only in the export of a user's personal data.
+        Sessions | Audit | Logins | Devices | Files | LoginTokens | Identities | KnownNetworks => {
+            None
+        }
+        // Only in a backup.
+        Keys | Webhooks | Components | Certificates | Nodes | Changes | Jobs | Cleanups
+        | Undeletions | Atomic => None,
+    }
+}
+
 pub(crate) fn write(source: &ExportSource, xml: &mut XmlWriter) -> io::Result<()> {
     let state = &source.archive.state;
-    let domain = &source.domain;
+
     xml.open("server", &[("xmlns", SERVER_NS)])?;
+    for section in CollectionId::parts(section_of) {
+        match section {
+            Section::Services => services(state, xml),
+            Section::Groups => groups(state, xml),
+            Section::Rooms => rooms(source, xml),
+            Section::Nodes => (state.pubsub.after(&Host::Service, ""))
+                .try_for_each(|(name, node)| nodes(source, xml, name, node)),
+            Section::RoomMessages => persistent_rooms(state)
+                .try_for_each(|(address, room)| messages(source, xml, &address, room)),
+            Section::Bookmarks => bookmarks(state, xml),
+            Section::CommunicationRules => communication_rules(state, &source.domain, xml),
+            Section::FederationRules => federation_rules(state, xml),
+            Section::Properties => properties(state, xml),
+        }?;
+    }
+    xml.close("server")
+}
+
+fn services(state: &State, xml: &mut XmlWriter) -> io::Result<()> {
     for (_, service) in state.services.iter() {
         let service = ChatService {
             name: service.name.clone(),
@@ -46,6 +105,10 @@ pub(crate) fn write(source: &ExportSource, xml: &mut XmlWriter) -> io::Result<()
         };
         line(xml, &Line::Service(service))?;
     }
+    Ok(())
+}
+
+fn groups(state: &State, xml: &mut XmlWriter) -> io::Result<()> {
     for (name, group) in state.groups.iter() {
         let jids_with_role = |role| group.with_role(role).map(BareJid::to_string).collect();
         let group = Group {
@@ -58,42 +121,59 @@ pub(crate) fn write(source: &ExportSource, xml: &mut XmlWriter) -> io::Result<()
         };
         line(xml, &Line::Group(group))?;
     }
+
     for group in lost_groups::groups(state) {
         line(xml, &Line::Group(group))?;
     }
-    // Temporary rooms are destroyed when their last occupant leaves, so they are not exported.
-    let rooms = || {
-        state
-            .rooms
-            .iter()
-            .filter(|(_, room)| room.settings.persistent)
-    };
-    for (address, stored) in rooms() {
-        let room = room(state, &address, stored, domain);
+    Ok(())
+}
+
+/// Temporary rooms are destroyed when their last occupant leaves, so they are not exported.
+fn persistent_rooms(state: &State) -> impl Iterator<Item = (Address, &Arc<StoredRoom>)> {
+    state
+        .rooms
+        .iter()
+        .filter(|(_, room)| room.settings.persistent)
+}
+
+fn rooms(source: &ExportSource, xml: &mut XmlWriter) -> io::Result<()> {
+    let state = &source.archive.state;
+
+    for (address, stored) in persistent_rooms(state) {
+        let room = room(state, &address, stored, &source.domain);
         line(xml, &Line::Room(Box::new(room)))?;
     }
-    for (address, _) in rooms() {
+    for (address, _) in persistent_rooms(state) {
         vcard(source, xml, &address)?;
     }
     for address in state.rooms.retired() {
-        line(xml, &Line::Retired(name(address, domain)))?;
+        line(xml, &Line::Retired(name(address, &source.domain)))?;
     }
-    for (name, node) in state.pubsub.after(&Host::Service, "") {
-        nodes(source, xml, name, node)?;
-    }
-    for (address, room) in rooms() {
-        messages(source, xml, &address, room)?;
-    }
+    Ok(())
+}
+
+fn bookmarks(state: &State, xml: &mut XmlWriter) -> io::Result<()> {
     for (room, bookmark) in state.shared_bookmarks.iter() {
         let bookmark = ImportedBookmark::of(room, bookmark);
         line(xml, &Line::SharedBookmark(bookmark))?;
     }
-    let rules = state.communication_rules.list().iter();
-    let rules = rules.flat_map(|(_, rule)| lost_groups::rules(state, rule));
-    let rules = Vec::from_iter(rules.map(|rule| ImportedRule::of(&rule, domain)));
-    if !rules.is_empty() {
-        line(xml, &Line::CommunicationRules(ImportedRules { rules }))?;
+    Ok(())
+}
+
+fn communication_rules(state: &State, domain: &Domain, xml: &mut XmlWriter) -> io::Result<()> {
+    let stored = state.communication_rules.list().iter();
+    let rules: Vec<_> = stored
+        .flat_map(|(_, rule)| lost_groups::rules(state, rule))
+        .map(|rule| ImportedRule::of(&rule, domain))
+        .collect();
+
+    if rules.is_empty() {
+        return Ok(());
     }
+    line(xml, &Line::CommunicationRules(ImportedRules { rules }))
+}
+
+fn federation_rules(state: &State, xml: &mut XmlWriter) -> io::Result<()> {
     for (domain, rule) in state.federation.rules() {
         let remote = RemoteDomain {
             domain: domain.to_string(),
@@ -102,11 +182,15 @@ pub(crate) fn write(source: &ExportSource, xml: &mut XmlWriter) -> io::Result<()
         };
         line(xml, &Line::RemoteDomain(remote))?;
     }
-    for (key, stored) in state
+    Ok(())
+}
+
+fn properties(state: &State, xml: &mut XmlWriter) -> io::Result<()> {
+    let exported = state
         .properties
         .iter()
-        .filter(|(key, _)| **key != CLUSTER_KEY)
-    {
+        .filter(|(key, _)| **key != CLUSTER_KEY);
+    for (key, stored) in exported {
         let property = Property {
             key: key.clone(),
             value: stored.value.clone(),
@@ -114,7 +198,7 @@ pub(crate) fn write(source: &ExportSource, xml: &mut XmlWriter) -> io::Result<()
         };
         line(xml, &Line::Property(property))?;
     }
-    xml.close("server")
+    Ok(())
 }
 
 fn line(xml: &mut XmlWriter, line: &Line) -> io::Result<()> {

@@ -105,9 +105,7 @@ pub struct Manifest {
 impl Manifest {
     /// The kinds that it has. One that is present but empty matters for pruning.
     pub fn kinds(&self) -> impl Iterator<Item = Kind> {
-        Kind::ALL
-            .into_iter()
-            .filter(|kind| self.items(*kind).is_some())
+        Kind::all().filter(|kind| self.items(*kind).is_some())
     }
 
     fn items(&self, kind: Kind) -> Option<&Items> {

@@ -1,6 +1,7 @@
 //! The kinds of items in a manifest.
 
 use hearth_base::scopes::{Area, Scope};
+use hearth_state::CollectionId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -23,16 +24,6 @@ pub enum Kind {
 }
 
 impl Kind {
-    pub const ALL: [Self; 7] = [
-        Self::Groups,
-        Self::Services,
-        Self::Rooms,
-        Self::Bookmarks,
-        Self::Federation,
-        Self::Rules,
-        Self::Properties,
-    ];
-
     pub const NAMES: [&str; 7] = [
         "groups",
         "services",
@@ -43,12 +34,39 @@ impl Kind {
         "properties",
     ];
 
+    pub fn all() -> impl Iterator<Item = Self> {
+        CollectionId::parts(Self::of).into_iter()
+    }
+
+    fn of(collection: CollectionId) -> Option<Self> {
+        use CollectionId::*;
+
+        match collection {
+            Groups => Some(Self::Groups),
+            Services => Some(Self::Services),
+            Rooms => Some(Self::Rooms),
+            SharedBookmarks => Some(Self::Bookmarks),
+            Federation => Some(Self::Federation),
+            CommunicationRules => Some(Self::Rules),
+            Properties => Some(Self::Properties),
+
+            // Accounts, and what users create.
+            Users | Lockouts | Rosters | Vcards | Private | Blocks | Identities | Messages
+            | PubSub | Files => None,
+            // Each has a secret that belongs to one cluster.
+            Keys | Webhooks | Components | Certificates | LoginTokens | Devices | Logins => None,
+            // Records of the cluster's operation.
+            Sessions | Audit | Nodes | Changes | Jobs | Cleanups | KnownNetworks | Undeletions
+            | Atomic => None,
+        }
+    }
+
     pub const fn name(self) -> &'static str {
         Self::NAMES[self as usize]
     }
 
     pub fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|kind| kind.name() == name)
+        Self::all().find(|kind| kind.name() == name)
     }
 
     pub const fn noun(self) -> &'static str {

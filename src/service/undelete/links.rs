@@ -4,12 +4,48 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Domain, Localpart};
-use hearth_state::State;
 use hearth_state::affiliations::Affiliate;
 use hearth_state::rooms::Address;
 use hearth_state::undeletions::{Link, NodeId, RoomId};
+use hearth_state::{CollectionId, State};
 
 type Visit<'v> = &'v mut dyn FnMut(Link);
+
+/// What holds links, in the order in which they return.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Source {
+    Accounts,
+    Groups,
+    Rooms,
+    Rules,
+    Nodes,
+    Bookmarks,
+}
+
+fn source_of(collection: CollectionId) -> Option<Source> {
+    use CollectionId::*;
+
+    match collection {
+        Rosters | Blocks => Some(Source::Accounts),
+        Groups => Some(Source::Groups),
+        Rooms => Some(Source::Rooms),
+        CommunicationRules => Some(Source::Rules),
+        PubSub => Some(Source::Nodes),
+        SharedBookmarks => Some(Source::Bookmarks),
+
+        // They return as a part of the object; see `extract`.
+        Users | Lockouts | Vcards | Private | Identities | Sessions | Messages => None,
+        // An account's uploads return as objects of their own.
+        Files => None,
+        // Rights and credentials never return, and `rights` tells the operator which.
+        Properties | Keys | Webhooks | LoginTokens | Devices => None,
+        // The next login records them again.
+        Logins | KnownNetworks => None,
+        // A deletion takes nothing from them that could return.
+        Services | Audit | Nodes | Changes | Jobs | Cleanups | Certificates | Components
+        | Federation | Undeletions | Atomic => None,
+    }
+}
 
 /// Of the rosters and privacy lists, it visits only those that belong to one of these users or name one.
 pub(super) fn each(state: &State, domain: &Domain, users: &[Localpart], visit: Visit) {
@@ -20,12 +56,16 @@ pub(super) fn each(state: &State, domain: &Domain, users: &[Localpart], visit: V
         owners.extend(state.blocks.owners_with(&jid).cloned());
     }
 
-    of_accounts(state, &owners, visit);
-    of_groups(state, visit);
-    of_rooms(state, visit);
-    of_rules(state, visit);
-    of_nodes(state, visit);
-    of_bookmarks(state, domain, visit);
+    for source in CollectionId::parts(source_of) {
+        match source {
+            Source::Accounts => of_accounts(state, &owners, visit),
+            Source::Groups => of_groups(state, visit),
+            Source::Rooms => of_rooms(state, visit),
+            Source::Rules => of_rules(state, visit),
+            Source::Nodes => of_nodes(state, visit),
+            Source::Bookmarks => of_bookmarks(state, domain, visit),
+        }
+    }
 }
 
 fn of_accounts(state: &State, owners: &BTreeSet<Localpart>, visit: Visit) {

@@ -17,6 +17,12 @@ macro_rules! commands {
 
         impl CollectionId {
             pub const ALL: &[Self] = &[$(Self::$Collection,)*];
+
+            /// The parts of a feature that covers several collections, in their own order. `part` is an exhaustive
+            /// `match`, so that a new collection does not compile until the feature has decided about it.
+            pub fn parts<Part: Ord>(part: fn(Self) -> Option<Part>) -> std::collections::BTreeSet<Part> {
+                Self::ALL.iter().copied().filter_map(part).collect()
+            }
         }
 
         /// A command for one of the collections.

@@ -137,9 +137,7 @@ impl Command {
 
         match self.action {
             Action::Export(selection) => {
-                let kinds = Kind::ALL
-                    .into_iter()
-                    .filter(|kind| selection.includes(*kind));
+                let kinds = Kind::all().filter(|kind| selection.includes(*kind));
                 let sections = export::read(&client, kinds)?;
 
                 match self.json {
