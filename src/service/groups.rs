@@ -258,8 +258,15 @@ impl GroupManager {
         invalid: fn(String) -> Invalid,
     ) -> Result<Option<Vec<BareJid>>, Invalid> {
         let user = |text: String| self.user_reference(&text).map_err(|_| invalid(text));
-        raw.map(|list| list.into_iter().map(user).collect())
-            .transpose()
+
+        // COMPAT(openfire): an empty entry is skipped. Scripts send one when they split an empty string.
+        let users = |list: Vec<String>| {
+            list.into_iter()
+                .filter(|text| !text.is_empty())
+                .map(user)
+                .collect()
+        };
+        raw.map(users).transpose()
     }
 }
 

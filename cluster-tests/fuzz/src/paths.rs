@@ -15,7 +15,7 @@ pub(crate) fn any(bytes: &[u8]) {
             assert!(route.allow().ends_with("OPTIONS"));
         }
     }
-    let found = QueryString::parse(query);
+    let found = QueryString::parse(query).unwrap_or_default();
     for name in ["search", "servicename", "limit", "", "a"] {
         let _ = found.get(name);
     }

@@ -25,6 +25,7 @@ mod limited_administrators;
 mod login_gate;
 mod lost_groups;
 mod manifests;
+mod openfire_input;
 mod optional_bodies;
 mod password_changes;
 mod patches;

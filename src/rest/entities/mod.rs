@@ -13,6 +13,7 @@ mod definitions;
 mod tests;
 
 pub use codec::date::Date;
+pub(crate) use codec::encoding::Charset;
 pub use codec::encoding::format_of;
 pub(crate) use codec::encoding::json as json_text;
 pub use codec::entity::{Entity, Readable, encode};

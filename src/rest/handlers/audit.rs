@@ -127,7 +127,8 @@ mod tests {
 
     #[test]
     fn a_parameter_is_a_whole_number_in_range() {
-        let read = |query: &str| Filter::read(&QueryString::parse(query))?.into_query(10_000);
+        let read =
+            |query: &str| Filter::read(&QueryString::parse(query).unwrap())?.into_query(10_000);
         let plain = audit::Query {
             username: None,
             from: None,

@@ -41,7 +41,7 @@ mod tests {
 
     #[test]
     fn a_misspelled_parameter_is_rejected() {
-        let requested = |query: &str| is_requested(&QueryString::parse(query)).ok();
+        let requested = |query: &str| is_requested(&QueryString::parse(query).ok()?).ok();
         for (query, expected) in [
             ("", Some(false)),
             ("search=dryRun&laundry=1", Some(false)),

@@ -1,6 +1,6 @@
 //! Content negotiation: the format of a request body, and of its response.
 //!
-//! Parameters such as `charset` are ignored, and responses are UTF-8. `Accept-Encoding` and
+//! XML and JSON ignore parameters such as `charset`, and responses are UTF-8. `Accept-Encoding` and
 //! `Content-Encoding` are ignored too: bodies are never compressed or decompressed.
 
 use crate::entities::Format;
@@ -192,6 +192,15 @@ pub fn body(content_type: &str) -> Result<Format, BadContentType> {
 /// A byte of a token (RFC 9110 §5.6.2).
 fn is_token_byte(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(&byte)
+}
+
+/// The `charset` parameter of a `Content-Type`, for the formats that cannot declare their encoding themselves.
+pub(crate) fn charset(content_type: &str) -> Option<&str> {
+    let mut parameters = content_type
+        .split(';')
+        .filter_map(|part| part.split_once('='));
+    let (_, charset) = parameters.find(|(name, _)| name.trim().eq_ignore_ascii_case("charset"))?;
+    Some(charset.trim().trim_matches('"'))
 }
 
 #[cfg(test)]

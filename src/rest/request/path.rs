@@ -2,18 +2,20 @@
 
 use std::borrow::Cow;
 
-use percent_encoding::percent_decode_str;
+use percent_encoding::{percent_decode, percent_decode_str};
 
-/// A path with an invalid percent-escape.
+use crate::entities::Charset;
+
+/// A percent-escape is malformed, or the escaped bytes are not text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct BadPath;
+pub struct BadEscape;
 
 /// The decoded segments of a path below the base. Parameters after a `;` are dropped, and one
 /// trailing slash is accepted. An encoded slash is part of its segment.
 ///
 /// # Errors
-/// The path has an invalid percent-escape.
-pub fn segments(path: &str) -> Result<Vec<Cow<'_, str>>, BadPath> {
+/// The path has an invalid percent-escape, or is not UTF-8.
+pub fn segments(path: &str) -> Result<Vec<Cow<'_, str>>, BadEscape> {
     let path = path.strip_prefix('/').unwrap_or(path);
     let path = path.strip_suffix('/').unwrap_or(path);
     if !path.bytes().any(|byte| matches!(byte, b'%' | b';')) {
@@ -25,17 +27,18 @@ pub fn segments(path: &str) -> Result<Vec<Cow<'_, str>>, BadPath> {
         digits.is_some_and(|digits| digits.iter().all(u8::is_ascii_hexdigit))
     };
     if !behind_percent.all(is_escape) {
-        return Err(BadPath);
+        return Err(BadEscape);
     }
     let names = path
         .split('/')
         .filter_map(|segment| segment.split(';').next());
-    Ok(names.map(decode).collect())
-}
-
-/// Percent-decodes as UTF-8. Invalid UTF-8 becomes U+FFFD, and invalid escapes are kept.
-fn decode(text: &str) -> Cow<'_, str> {
-    percent_decode_str(text).decode_utf8_lossy()
+    names
+        .map(|name| {
+            percent_decode_str(name)
+                .decode_utf8()
+                .map_err(|_| BadEscape)
+        })
+        .collect()
 }
 
 /// The parameters of a query, in order.
@@ -46,17 +49,39 @@ pub struct QueryString(Vec<(String, String)>);
 const MAX_PARAMETERS: usize = 256;
 
 impl QueryString {
-    /// Reads a query without its `?`, or a form body, which has the same syntax.
+    /// Reads a query without its `?`.
+    ///
+    /// # Errors
+    /// It is not UTF-8.
+    pub fn parse(query: &str) -> Result<Self, BadEscape> {
+        Self::parse_form(query.as_bytes(), Charset::DEFAULT)
+    }
+
+    /// Reads a form body, which has the syntax of a query.
     ///
     /// COMPAT(openfire): a `%` that does not start an escape is taken literally.
-    pub fn parse(query: &str) -> Self {
-        let decode = |text: &str| decode(&text.replace('+', " ")).into_owned();
-        let pair = |part: &str| {
-            let (name, value) = part.split_once('=').unwrap_or((part, ""));
-            (decode(name), decode(value))
+    pub(crate) fn parse_form(form: &[u8], charset: Charset) -> Result<Self, BadEscape> {
+        let decode = |escaped: &[u8]| {
+            let spaced = Vec::from_iter(
+                escaped
+                    .iter()
+                    .map(|&byte| if byte == b'+' { b' ' } else { byte }),
+            );
+            let bytes = Cow::from(percent_decode(&spaced));
+            charset.decode(&bytes).map(Cow::into_owned).ok_or(BadEscape)
         };
-        let parts = query.split('&').filter(|part| !part.is_empty());
-        Self(parts.take(MAX_PARAMETERS).map(pair).collect())
+        let pair = |part: &[u8]| {
+            let mut halves = part.splitn(2, |byte| *byte == b'=');
+            let name = decode(halves.next().unwrap_or_default())?;
+            let value = decode(halves.next().unwrap_or_default())?;
+            Ok((name, value))
+        };
+
+        let parts = form
+            .split(|byte| *byte == b'&')
+            .filter(|part| !part.is_empty());
+        let pairs: Result<_, _> = parts.take(MAX_PARAMETERS).map(pair).collect();
+        pairs.map(Self)
     }
 
     /// Adds a value that applies unless the query has the parameter.
@@ -86,12 +111,13 @@ impl QueryString {
 }
 
 #[cfg(test)]
+#[allow(clippy::unwrap_used)]
 mod tests {
     use super::*;
 
     #[test]
     fn segments_are_opaque_once_split() {
-        let cases: &[(&str, Result<&[&str], BadPath>)] = &[
+        let cases: &[(&str, Result<&[&str], BadEscape>)] = &[
             ("/users/ann", Ok(&["users", "ann"])),
             ("/users/ann/", Ok(&["users", "ann"])),
             ("/users//", Ok(&["users", ""])),
@@ -100,9 +126,9 @@ mod tests {
             ("/users/50%25", Ok(&["users", "50%"])),
             ("/users/a+b", Ok(&["users", "a+b"])),
             ("/users/ann;v=1/roster;x", Ok(&["users", "ann", "roster"])),
-            ("/users/%FF", Ok(&["users", "\u{FFFD}"])),
-            ("/users/%zz", Err(BadPath)),
-            ("/users/%4", Err(BadPath)),
+            ("/users/%FF", Err(BadEscape)),
+            ("/users/%zz", Err(BadEscape)),
+            ("/users/%4", Err(BadEscape)),
             ("/users/..", Ok(&["users", ".."])),
         ];
         for (raw, expected) in cases {
@@ -119,7 +145,7 @@ mod tests {
 
     #[test]
     fn the_first_of_repeated_parameters_wins() {
-        let query = QueryString::parse("a=1&a=2&b&c=x%20y+z&=q");
+        let query = QueryString::parse("a=1&a=2&b&c=x%20y+z&=q").unwrap();
         assert_eq!(query.get("a"), Some("1"));
         assert_eq!(query.get("b"), Some(""));
         assert_eq!(query.get("c"), Some("x y z"));
@@ -128,7 +154,7 @@ mod tests {
 
     #[test]
     fn a_percent_sign_in_a_query_need_not_be_encoded() {
-        let query = QueryString::parse("search=100%&%=1&x=%4x%41");
+        let query = QueryString::parse("search=100%&%=1&x=%4x%41").unwrap();
         let values = ["search", "%", "x"].map(|name| query.get(name));
         assert_eq!(values, [Some("100%"), Some("1"), Some("%4xA")]);
     }

@@ -117,7 +117,8 @@ impl Target {
             ends_at_segment.then_some((base, below))
         })?;
         let Ok(segments) = segments(below) else {
-            return Some(Err(ErrorKind::IllegalArgument.about(path)));
+            let message = "The path has a percent-escape that is malformed or not UTF-8";
+            return Some(Err(ErrorKind::IllegalArgument.with(message, path)));
         };
 
         let route = find(base, segments.as_slice());
@@ -149,10 +150,8 @@ impl Target {
             endpoint.is_read()
                 || endpoint.is_read_only
                 || endpoint.scope().is_some_and(|scope| !scope.writes)
-                || matches!(
-                    dry_run::applies(endpoint, &QueryString::parse(query)),
-                    Ok(true)
-                )
+                || QueryString::parse(query)
+                    .is_ok_and(|query| matches!(dry_run::applies(endpoint, &query), Ok(true)))
         })
     }
 }
@@ -187,8 +186,14 @@ pub(super) async fn dispatch<R: Request>(
     let (body, upload) = take_body(&mut request, endpoint, strictness, limits).await?;
     caller.idempotency_key = request.idempotency_key(&caller.name, &body)?;
 
+    let query = QueryString::parse(request.query()).map_err(|_| {
+        ErrorKind::IllegalArgument.with(
+            "The query has a percent-escape that is not UTF-8",
+            request.path(),
+        )
+    })?;
+
     // A misspelt `dryRun` has an error of its own, so it is checked before the other parameters.
-    let query = QueryString::parse(request.query());
     let is_dry_run = dry_run::applies(endpoint, &query)?;
     strict::check_query(endpoint, strictness, &query)?;
     if !is_strict {

@@ -57,7 +57,7 @@ impl JobLine {
     }
 
     pub(crate) fn is_dry_run(&self) -> bool {
-        dry_run::is_requested(&QueryString::parse(&self.query)) == Ok(true)
+        QueryString::parse(&self.query).is_ok_and(|query| dry_run::is_requested(&query) == Ok(true))
     }
 
     /// Passes the line through the pipeline, within the deadline of the job's own request.

@@ -374,17 +374,8 @@ impl Request for Incoming<'_> {
     }
 
     fn csv_charset(&self) -> Option<&str> {
-        let content_type = self
-            .info
-            .content_type
-            .as_deref()
-            .filter(|_| self.is_csv())?;
-        let mut parameters = content_type
-            .split(';')
-            .filter_map(|part| part.split_once('='));
-        let (_, charset) =
-            parameters.find(|(name, _)| name.trim().eq_ignore_ascii_case("charset"))?;
-        Some(charset.trim().trim_matches('"'))
+        let content_type = self.info.content_type.as_deref()?;
+        crate::request::negotiation::charset(content_type).filter(|_| self.is_csv())
     }
 
     fn prefers_strict(&self) -> bool {

@@ -34,6 +34,7 @@ use reply::{Code, Reply};
 
 use crate::auth::{allows_address, client_address};
 use crate::meter::{Meter, OTHER};
+use crate::request::negotiation;
 use crate::server::idempotency;
 
 /// The name of the service in the audit log.
@@ -133,7 +134,9 @@ impl UserService {
         }
 
         let form = self.form(request, payload).await?;
-        let raw = RawParameters::parse(request.query_string(), &form);
+        let charset = form_type(request).and_then(negotiation::charset);
+        let raw =
+            RawParameters::parse(request.query_string(), &form, charset).ok_or(Code::Illegal)?;
         let parameters = raw.typed().map_err(|_| Code::Illegal)?;
         let state = self
             .authenticate(state, address, &parameters.secret)
@@ -184,7 +187,7 @@ impl UserService {
 
     /// Reads the body if it is a URL-encoded form.
     async fn form(&self, request: &HttpRequest, payload: Payload) -> Result<Bytes, Reply> {
-        if !is_form(request) {
+        if form_type(request).is_none() {
             return Ok(Bytes::new());
         }
         let limits = &self.service.config().limits;
@@ -201,13 +204,11 @@ impl UserService {
     }
 }
 
-fn is_form(request: &HttpRequest) -> bool {
-    let content_type = request.headers().get(header::CONTENT_TYPE);
-    let content_type = content_type.and_then(|value| value.to_str().ok());
-    let essence = content_type.and_then(|value| value.split(';').next());
-    *request.method() == Method::POST
-        && essence.is_some_and(|essence| {
-            let form = "application/x-www-form-urlencoded";
-            essence.trim().eq_ignore_ascii_case(form)
-        })
+/// The `Content-Type` of a request that posts a URL-encoded form.
+fn form_type(request: &HttpRequest) -> Option<&str> {
+    let content_type = request.headers().get(header::CONTENT_TYPE)?.to_str().ok()?;
+    let essence = content_type.split(';').next()?.trim();
+
+    let is_form = essence.eq_ignore_ascii_case("application/x-www-form-urlencoded");
+    (is_form && *request.method() == Method::POST).then_some(content_type)
 }

@@ -3,6 +3,7 @@
 use hearth_base::secrets::Secret;
 use hearth_macros::Parameters;
 
+use crate::entities::Charset;
 use crate::error::Result;
 use crate::request::dry_run::is_requested;
 use crate::request::{QueryString, QueryValue};
@@ -39,11 +40,13 @@ pub(super) struct RawParameters {
 }
 
 impl RawParameters {
-    pub(super) fn parse(query: &str, form: &[u8]) -> Self {
-        Self {
-            query: QueryString::parse(query),
-            form: QueryString::parse(&String::from_utf8_lossy(form)),
-        }
+    /// `None` if either is not valid text. The query is UTF-8, and so is a form that names no known `charset`.
+    pub(super) fn parse(query: &str, form: &[u8], charset: Option<&str>) -> Option<Self> {
+        let charset = charset.and_then(Charset::named).unwrap_or(Charset::DEFAULT);
+        Some(Self {
+            query: QueryString::parse(query).ok()?,
+            form: QueryString::parse_form(form, charset).ok()?,
+        })
     }
 
     /// The query takes precedence over the form. No value is refused here, because a wrong secret is reported first.

@@ -21,26 +21,55 @@ pub(crate) fn json(bytes: &[u8]) -> Result<Cow<'_, str>, BadBody> {
 pub(crate) fn xml(bytes: &[u8]) -> Result<Cow<'_, str>, BadBody> {
     let (encoding, bytes) = detect_unicode(bytes);
     let declared = declared(bytes).filter(|_| encoding.is_none());
-    match declared.as_deref() {
-        None => decode(bytes, encoding.unwrap_or(UTF_8)),
-        // In the WHATWG standard, and so in `encoding_rs`, this label means windows-1252.
-        Some("iso-8859-1" | "iso8859-1" | "latin1") => {
-            Ok(bytes.iter().map(|&byte| char::from(byte)).collect())
+    let Some(name) = declared else {
+        return decode(bytes, encoding.unwrap_or(UTF_8));
+    };
+
+    let charset =
+        Charset::named(&name).ok_or_else(|| bad("The declared encoding is not supported"))?;
+    charset
+        .decode(bytes)
+        .ok_or_else(|| not_valid(charset.name()))
+}
+
+/// A character encoding that a client has declared for text whose syntax is ASCII.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Charset {
+    /// In the WHATWG standard, and so in `encoding_rs`, its labels mean windows-1252.
+    Latin1,
+    Other(&'static Encoding),
+}
+
+impl Charset {
+    pub(crate) const DEFAULT: Self = Self::Other(UTF_8);
+
+    pub(crate) fn named(name: &str) -> Option<Self> {
+        Some(match name.to_ascii_lowercase().as_str() {
+            "iso-8859-1" | "iso8859-1" | "latin1" => Self::Latin1,
+            "us-ascii" | "ascii" => Self::DEFAULT,
+            name => match Encoding::for_label_no_replacement(name.as_bytes())? {
+                encoding if encoding.is_ascii_compatible() => Self::Other(encoding),
+                // The text was readable as single bytes, so a declared UTF-16 describes the
+                // client's internal strings and not the bytes that it sent.
+                _ => Self::DEFAULT,
+            },
+        })
+    }
+
+    /// `None` if the bytes are not valid in this encoding.
+    pub(crate) fn decode(self, bytes: &[u8]) -> Option<Cow<'_, str>> {
+        match self {
+            Self::Latin1 => Some(encoding_rs::mem::decode_latin1(bytes)),
+            Self::Other(encoding) => {
+                encoding.decode_without_bom_handling_and_without_replacement(bytes)
+            }
         }
-        Some("us-ascii" | "ascii") => decode(bytes, UTF_8),
-        Some(name) => {
-            let encoding = Encoding::for_label_no_replacement(name.as_bytes());
-            let encoding = encoding.ok_or_else(|| bad("The declared encoding is not supported"))?;
-            // The declaration was readable as single bytes, so a declared UTF-16 describes the
-            // client's internal strings and not the bytes that it sent.
-            decode(
-                bytes,
-                if encoding.is_ascii_compatible() {
-                    encoding
-                } else {
-                    UTF_8
-                },
-            )
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::Latin1 => "ISO-8859-1",
+            Self::Other(encoding) => encoding.name(),
         }
     }
 }
@@ -71,14 +100,18 @@ fn detect_unicode(bytes: &[u8]) -> (Option<&'static Encoding>, &[u8]) {
 
 fn decode<'b>(bytes: &'b [u8], encoding: &'static Encoding) -> Result<Cow<'b, str>, BadBody> {
     let text = encoding.decode_without_bom_handling_and_without_replacement(bytes);
-    text.ok_or_else(|| bad(&format!("The body is not valid {}", encoding.name())))
+    text.ok_or_else(|| not_valid(encoding.name()))
+}
+
+fn not_valid(encoding: &str) -> BadBody {
+    bad(&format!("The body is not valid {encoding}"))
 }
 
 fn bad(message: &str) -> BadBody {
     FieldError::new(message, 0).within("")
 }
 
-/// The `encoding` of the XML declaration in lower case, if there is one.
+/// The `encoding` of the XML declaration, if there is one.
 fn declared(bytes: &[u8]) -> Option<String> {
     let rest = bytes.strip_prefix(b"<?xml")?;
     let end = rest.windows(2).position(|pair| pair == b"?>")?;
@@ -87,7 +120,7 @@ fn declared(bytes: &[u8]) -> Option<String> {
     let value = after.trim_start().strip_prefix('=')?.trim_start();
     let quote = value.chars().next().filter(|c| matches!(c, '"' | '\''))?;
     let (name, _) = value.get(1..)?.split_once(quote)?;
-    Some(name.to_ascii_lowercase())
+    Some(name.to_owned())
 }
 
 #[cfg(test)]
