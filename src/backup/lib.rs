@@ -6,6 +6,7 @@
 //! ```
 //!
 //! ```text
+//! error        why an archive cannot be read or written
 //! storage      where an archive is: a directory or an S3 bucket
 //! encryption   age, for the files of an archive and for single backups
 //! names        the layout of an archive
@@ -28,6 +29,7 @@
 mod archive;
 mod catalog;
 pub mod encryption;
+mod error;
 mod follower;
 mod marker;
 mod names;
@@ -43,10 +45,9 @@ mod undone;
 mod verify;
 mod writer;
 
-use std::fmt::Display;
-
 pub use archive::Archive;
 pub use catalog::{Catalog, Choice, Goal, ListedBase};
+pub use error::{ArchiveError, BoxError};
 pub use follower::{Cluster, Follower, FollowerOptions};
 pub use names::History;
 pub use restoration::{Records, Restoration, RestoreOptions};
@@ -55,35 +56,3 @@ pub use timeline::Period;
 pub use undelete::Undeletions;
 pub use undone::undone_by;
 pub use verify::{Gap, Verification, verify};
-
-#[derive(Debug, thiserror::Error)]
-pub enum ArchiveError {
-    /// The target does not answer as it should, which says nothing about its files.
-    #[error("{0}")]
-    Unavailable(String),
-    /// A file is missing or corrupt, or cannot be written.
-    #[error("{path}: {reason}")]
-    File { path: String, reason: String },
-    /// The archive cannot restore the point that was asked for.
-    #[error("{0}")]
-    Unreachable(String),
-    /// The archive is encrypted, and there is no key.
-    #[error("{0}")]
-    Keys(String),
-    /// Several clusters fit.
-    #[error("{0}; choose one with --cluster")]
-    Ambiguous(String),
-    #[error("cannot use a temporary file: {0}")]
-    Temporary(std::io::Error),
-}
-
-impl ArchiveError {
-    fn file(path: impl Display, reason: impl Display) -> Self {
-        Self::File {
-            path: path.to_string(),
-            reason: reason.to_string(),
-        }
-    }
-}
-
-pub type BoxError = Box<dyn std::error::Error + Send + Sync>;

@@ -9,7 +9,19 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use super::imports::imports;
 use super::source::{Source, all};
 
-const ACYCLIC_CRATES: [&str; 6] = ["actors", "files", "ldap", "service", "transport", "xml"];
+const ACYCLIC_CRATES: [&str; 11] = [
+    "actors",
+    "backup",
+    "console",
+    "files",
+    "hearth",
+    "http",
+    "ldap",
+    "migrate",
+    "service",
+    "transport",
+    "xml",
+];
 const ROOT: &str = "lib";
 
 /// For each module, the modules that it uses, and where.
