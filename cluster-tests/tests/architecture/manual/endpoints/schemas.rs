@@ -26,8 +26,8 @@ pub(super) fn type_name(schema: &Value, page: &str) -> String {
     if names.is_empty() {
         let values = &schema["additionalProperties"];
         names.push(match text(&schema["type"]) {
-            "array" => format!("array of {}", type_name(&schema["items"], page)),
-            "object" if values.is_object() => format!("map of {}", type_name(values, page)),
+            "array" => format!("array of {}", element_name(&schema["items"], page)),
+            "object" if values.is_object() => format!("map of {}", element_name(values, page)),
             "" => "any".to_owned(),
             name => name.to_owned(),
         });
@@ -36,6 +36,14 @@ pub(super) fn type_name(schema: &Value, page: &str) -> String {
         names.push("null".to_owned());
     }
     names.join(" or ")
+}
+
+/// Alternatives are in parentheses, which tells them from those of the array or the map itself.
+fn element_name(schema: &Value, page: &str) -> String {
+    match type_name(schema, page) {
+        name if name.contains(" or ") => format!("({name})"),
+        name => name,
+    }
 }
 
 fn meaning(name: &str, field: &Value) -> String {
