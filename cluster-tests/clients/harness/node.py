@@ -51,6 +51,13 @@ def with_faults(environment: Mapping[str, str], faults: Iterable[Fault]) -> dict
     return merged
 
 
+def direct_session() -> requests.Session:
+    """A session that does not search the environment for proxies, which takes a quarter of a request's CPU time."""
+    session = requests.Session()
+    session.trust_env = False
+    return session
+
+
 class Node:
     """A running node, which keeps its ports. Changes to `command`, `environment` and `faults` take effect at its next start."""
 
@@ -143,11 +150,12 @@ class Node:
                 self.told.set()
         self.told.set()
 
-    def api(self, method: str, path: str, **more) -> requests.Response:
-        """Calls the REST API with the secret."""
+    def api(self, method: str, path: str, session: requests.Session | None = None, **more) -> requests.Response:
+        """Calls the REST API with the secret, on a new connection unless there is a `session`."""
         base = "/hearth/v1" if more.pop("own", False) else "/plugins/restapi/v1"
         headers = {"Authorization": SECRET, "Accept": more.pop("accept", "application/json"), **more.pop("headers", {})}
-        return requests.request(method, self.url + base + path, headers=headers, timeout=TIMEOUT, **more)
+        with contextlib.nullcontext(session) if session else direct_session() as http:
+            return http.request(method, self.url + base + path, headers=headers, timeout=TIMEOUT, **more)
 
     def sessions(self) -> dict[str, dict]:
         """The sessions that the API lists, by full JID."""
