@@ -1,0 +1,1 @@
+"""The replay of requests that were recorded against Openfire."""
