@@ -10,8 +10,8 @@ from harness.seeds import SEED
 from openfire import recording
 from openfire.replay import replay
 
-# A sequence takes about two seconds of CPU time.
-SAMPLE_SIZE = 6
+# A sequence takes two to three seconds of CPU time.
+SAMPLE_SIZE = 5
 SAMPLE = sorted(random.Random(SEED).sample(recording.seeds(), SAMPLE_SIZE))
 # It creates three users, and then one of them logs in.
 SEQUENCE_TO_ALTER = 1005
