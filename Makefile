@@ -347,7 +347,7 @@ bench bench-cluster bench-overload bench-storage bench-backup: export HEARTH_BIN
 bench-binaries:
 	$(CARGO) build --profile dist --locked --package hearth --package benchmarks --bins
 
-bench: bench-binaries ## Run the benchmarks (BENCH selects some, such as "get write")
+bench: bench-binaries ## Run the benchmarks (BENCH selects some, such as "get write"; "openfire" needs OPENFIRE_URL)
 	$(TARGET)/dist/bench $(BENCH)
 
 bench-cluster: export ETCD_BENCH_DIR := $(TARGET)/etcd

@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 pub mod load;
+pub mod process_tree;
 pub mod stats;
 pub mod table;
 pub mod usage;

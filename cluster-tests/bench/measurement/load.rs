@@ -19,18 +19,36 @@ pub type RequestFactory = Arc<dyn Fn(usize, u64) -> Vec<u8> + Send + Sync>;
 pub const WARM_UP: Duration = Duration::from_secs(1);
 /// How long one slice of a load takes.
 pub const SLICE: Duration = Duration::from_secs(1);
+/// How long the last responses of a slice may take.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(120);
 
 struct Client {
     number: usize,
+    address: String,
     sent: u64,
+    /// `None` if a failed request ends the benchmark.
+    failed: Option<u64>,
     connection: Connection,
     accepted_statuses: RangeInclusive<u16>,
 }
 
-/// A number of connections to one server.
+impl Client {
+    async fn fail(&mut self, request: &[u8], outcome: String) {
+        let Some(failed) = &mut self.failed else {
+            panic!("{outcome} to {}", String::from_utf8_lossy(request));
+        };
+        *failed += 1;
+
+        // A server may close the connection after an error, which would fail the next request too.
+        let connection = Connection::open(&self.address).await;
+        self.connection = connection.expect("the server still listens");
+    }
+}
+
+/// A number of connections to one server, or to the nodes of a cluster.
 pub struct Load {
     runtime: Runtime,
-    pid: u32,
+    pid: Option<u32>,
     clients: Vec<Client>,
     make: RequestFactory,
 }
@@ -38,26 +56,36 @@ pub struct Load {
 impl Load {
     /// Connects to a server, given its address and process id.
     pub fn open((address, pid): (&str, u32), connections: usize, make: RequestFactory) -> Self {
+        Self {
+            pid: Some(pid),
+            ..Self::spread(&[address], connections, make)
+        }
+    }
+
+    /// Spreads the connections evenly over `addresses`. The slices have no resource usage.
+    pub fn spread(addresses: &[&str], connections: usize, make: RequestFactory) -> Self {
         let runtime = Builder::new_current_thread()
             .enable_all()
             .build()
             .expect("a runtime");
-        let client = async |number| Client {
+        let client = async |number, address: &str| Client {
             number,
+            address: address.to_owned(),
             sent: 0,
+            failed: None,
             connection: Connection::open(address).await.expect("the server listens"),
             accepted_statuses: 200..=299,
         };
         let clients = runtime.block_on(async {
             let mut clients = Vec::new();
             for number in 0..connections {
-                clients.push(client(number).await);
+                clients.push(client(number, addresses[number % addresses.len()]).await);
             }
             clients
         });
         Self {
             runtime,
-            pid,
+            pid: None,
             clients,
             make,
         }
@@ -72,15 +100,35 @@ impl Load {
         self
     }
 
-    /// Loads the server for `span`. Every response must be a success.
+    /// Counts refused and unanswered requests, which would otherwise end the benchmark.
+    #[must_use]
+    pub fn count_failures(mut self) -> Self {
+        for client in &mut self.clients {
+            client.failed = Some(0);
+        }
+        self
+    }
+
+    /// The number of requests so far.
+    pub fn sent(&self) -> u64 {
+        self.clients.iter().map(|client| client.sent).sum()
+    }
+
+    /// The number of requests that have failed so far.
+    pub fn failed(&self) -> u64 {
+        self.clients.iter().filter_map(|client| client.failed).sum()
+    }
+
+    /// Loads the server for `span`. Every response must be a success, unless failures are counted.
     pub fn run(&mut self, span: Duration) -> Slice {
         let (clients, make, pid) = (
             std::mem::take(&mut self.clients),
             Arc::clone(&self.make),
             self.pid,
         );
-        let (slice, clients) = self.runtime.block_on(async move {
-            let (begin, before) = (Instant::now(), Usage::of(pid));
+        let usage = move || pid.map(Usage::of).unwrap_or_default();
+        let run = async move {
+            let (begin, before) = (Instant::now(), usage());
             let mut tasks = JoinSet::new();
             for client in clients {
                 tasks.spawn(drive(client, Arc::clone(&make), begin + span));
@@ -95,11 +143,14 @@ impl Load {
                 Slice {
                     latencies,
                     span: begin.elapsed(),
-                    usage: Usage::of(pid) - before,
+                    usage: usage() - before,
                 },
                 clients,
             )
-        });
+        };
+
+        let bounded = async { tokio::time::timeout(span + RESPONSE_TIMEOUT, run).await };
+        let (slice, clients) = self.runtime.block_on(bounded).expect("the server responds");
         self.clients = clients;
         slice
     }
@@ -111,14 +162,15 @@ async fn drive(mut client: Client, make: RequestFactory, end: Instant) -> (Clien
         let request = make(client.number, client.sent);
         client.sent += 1;
         let begin = Instant::now();
-        let response = client.connection.send(&request).await.expect("an answer");
+        let response = client.connection.send(&request).await;
         let now = Instant::now();
-        assert!(
-            client.accepted_statuses.contains(&response.status),
-            "{} to {}",
-            response.status,
-            String::from_utf8_lossy(&request)
-        );
+
+        match response {
+            Ok(response) if client.accepted_statuses.contains(&response.status) => {}
+            Ok(response) => client.fail(&request, response.status.to_string()).await,
+            Err(error) => client.fail(&request, error.to_string()).await,
+        }
+
         latencies.push(u32::try_from((now - begin).as_micros()).unwrap_or(u32::MAX));
         if now >= end {
             return (client, latencies);
@@ -186,5 +238,26 @@ mod tests {
         assert_eq!(run_against(Some(200)).unwrap().latencies.len(), 1);
         assert!(run_against(Some(503)).is_err());
         assert!(run_against(None).is_err());
+    }
+
+    #[test]
+    fn a_load_that_counts_failures_continues_on_a_new_connection() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap().to_string();
+        std::thread::spawn(move || {
+            for response in ["HTTP/1.1 500 \r\n\r\n", "", "HTTP/1.1 200 \r\n\r\n"] {
+                let (mut stream, _) = listener.accept().unwrap();
+                stream.read_exact(&mut [0]).unwrap();
+                stream.write_all(response.as_bytes()).unwrap();
+            }
+        });
+        let request: RequestFactory = Arc::new(|_, _| vec![b'?']);
+        let mut load = Load::spread(&[&address], 1, request).count_failures();
+
+        for _ in 0..3 {
+            load.run(Duration::ZERO);
+        }
+
+        assert_eq!((load.sent(), load.failed()), (3, 2));
     }
 }

@@ -5,7 +5,7 @@ use std::iter::Sum;
 use std::ops::{Add, Sub};
 
 /// Clock ticks per second in `/proc`, the same on every Linux that Rust runs on.
-const TICKS: u64 = 100;
+pub(crate) const TICKS: u64 = 100;
 
 /// Usage since the process started, or between two samples.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -61,6 +61,23 @@ pub fn of_this_thread() -> f64 {
     nanos.and_then(|nanos| nanos.parse().ok()).unwrap_or(0.0) / 1000.0
 }
 
+/// CPU time of the process's running threads whose name contains `name`, in microseconds.
+pub fn of_threads_named(pid: u32, name: &str) -> u64 {
+    let of = |task: fs::DirEntry| {
+        let own_name = fs::read_to_string(task.path().join("comm")).ok()?;
+        if !own_name.contains(name) {
+            return None;
+        }
+
+        let status = fs::read_to_string(task.path().join("schedstat")).ok()?;
+        status.split_whitespace().next()?.parse::<u64>().ok()
+    };
+
+    let tasks = fs::read_dir(format!("/proc/{pid}/task"));
+    let nanos: u64 = tasks.into_iter().flatten().flatten().filter_map(of).sum();
+    nanos / 1000
+}
+
 /// The resident memory of a process, in bytes.
 pub fn memory(pid: u32) -> u64 {
     status_bytes(pid, "VmRSS:")
@@ -83,7 +100,7 @@ fn cpu(pid: u32) -> Option<u64> {
     Some((ticks()? + ticks()?) * (1_000_000 / TICKS))
 }
 
-fn sleeps(pid: u32) -> Option<u64> {
+pub(crate) fn sleeps(pid: u32) -> Option<u64> {
     let of = |task: fs::DirEntry| {
         let status = fs::read_to_string(task.path().join("status")).ok()?;
         let line = status

@@ -4,14 +4,15 @@
 //! as much as on the programs, so ratios of medians are more meaningful. All results are printed,
 //! including missed targets. A benchmark that loses a session, a message or a request fails.
 //!
-//! Usage: `bench [BENCHMARK…] [--users N] [--rounds N] [--sessions N] [--messages N]`
+//! Usage: `bench [BENCHMARK…] [--users N] [--rounds N] [--sessions N] [--messages N] [--warm-up SECONDS]`
 //!
 //! docs/design/benchmarks.md says what each benchmark measures. The name `all` selects every one
-//! that has figures there.
+//! that has figures there, except `openfire`, which needs a running Openfire.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod cluster;
 mod node;
+mod openfire;
 mod plan;
 mod releases;
 mod support;
@@ -62,6 +63,9 @@ const OTHERS: &[Benchmark] = &[
     ("capacity-data", cluster::capacity::measure_data),
 ];
 
+/// The benchmarks that need a server which they cannot start.
+const EXTERNAL: &[Benchmark] = &[("openfire", openfire::measure)];
+
 /// Further workloads for `deploy/pgo.sh`, whose figures are not published.
 const TRAINING: &[Benchmark] = &[
     ("pagination", node::pagination::measure),
@@ -78,6 +82,7 @@ fn main() {
         rounds: 7,
         sessions: 9_000,
         messages: 1_000_000,
+        warm_up: 15,
     };
     while let Some(arg) = args.next() {
         let mut number = || {
@@ -91,6 +96,7 @@ fn main() {
             "--rounds" => plan.rounds = number(),
             "--sessions" => plan.sessions = number(),
             "--messages" => plan.messages = number(),
+            "--warm-up" => plan.warm_up = number(),
             option if option.starts_with('-') => panic!("unknown option {option}"),
             "all" => selected.extend(DEFAULT.iter().chain(OTHERS)),
             name => selected.push(named(name)),
@@ -110,7 +116,7 @@ fn main() {
 }
 
 fn all() -> impl Iterator<Item = &'static Benchmark> {
-    DEFAULT.iter().chain(OTHERS).chain(TRAINING)
+    DEFAULT.iter().chain(OTHERS).chain(EXTERNAL).chain(TRAINING)
 }
 
 fn named(name: &str) -> &'static Benchmark {

@@ -11,4 +11,6 @@ pub(crate) struct Plan {
     pub sessions: usize,
     /// Messages in a large archive.
     pub messages: usize,
+    /// Seconds for which Openfire runs an operation before it is measured.
+    pub warm_up: usize,
 }
