@@ -52,7 +52,7 @@ fn an_empty_entry_is_skipped_in_a_group_and_refused_in_a_room() {
 
     api.put(
         "/groups/Sales",
-        json!({"name": "Sales", "members": [""], "admins": []}),
+        json!({"name": "Sales", "members": ["", null], "admins": []}),
     )
     .ok();
     assert_eq!(api.get("/groups/Sales").ok()["members"], json!([]));

@@ -102,26 +102,8 @@ fn bad_groups_are_refused() {
             (
                 "POST",
                 "/groups",
-                r#"{"name":"New","members":[""]}"#,
-                (400, ILLEGAL, &member(""), "New"),
-            ),
-            (
-                "POST",
-                "/groups",
-                r#"{"name":"New","members":[null]}"#,
-                (400, ILLEGAL, &member(""), "New"),
-            ),
-            (
-                "POST",
-                "/groups",
                 &long_body,
                 (400, ILLEGAL, &member(&long_member), "New"),
-            ),
-            (
-                "POST",
-                "/groups",
-                "<group><name>New</name><admins><admin/></admins></group>",
-                (400, ILLEGAL, "Cannot parse a admin value as a JID: ", "New"),
             ),
             (
                 "POST",
