@@ -61,6 +61,11 @@ def wait_until_balanced(balancer):
     eventually(lambda: all(balancer.server("web", number).get("status") == "UP" for number in range(3)), "three nodes behind HAProxy")
 
 
+def open_requests(balancer, listener):
+    backend = {"http": "web", "api": "bosh"}[listener]
+    return sum(int(balancer.server(backend, number)["scur"]) for number in range(3))
+
+
 def service(balancer, listener="http"):
     return f"http://127.0.0.1:{port_of(balancer, listener)}/http-bind/"
 
@@ -141,19 +146,27 @@ def test_strophe_attaches_to_the_session_of_a_backend_and_keeps_it_across_reload
     tell(ann, user, "before the page has loaded")
     chat.do("attach", service(balancer, listener), backend.jid, backend.sid, backend.rid + 1)
     chat.receives("before the page has loaded")
-    for number in range(4):
+
+    def answer(text):
+        # Once the page's ping is answered, the node holds this request and no poll follows. A request that is still on its
+        # way when the page unloads would be lost, and the next page would wait behind the gap.
         chat.wait_until_online()
+        chat.do("write", f"{ANN}/desk", text)
+        assert ann.expect("message", child="body").body == text
+
+    answer("the page has loaded")
+    for number in range(4):
         page = browser.call("GET", "url")
         if number % 2:
             browser.open("about:blank")
+            eventually(lambda: open_requests(balancer, listener) == 0, "the end of the old page's request")
         else:
             browser.call("POST", "refresh")
         tell(ann, user, f"question {number}")
         if number % 2:
             browser.open(page)
         chat.receives(f"question {number}")
-        chat.do("write", f"{ANN}/desk", f"answer {number}")
-        assert ann.expect("message", child="body").body == f"answer {number}"
+        answer(f"answer {number}")
     assert (chat.do("sid"), chat.do("logins")) == (backend.sid, 0)
     assert sum(forwarded(node) > count for node, count in zip(nodes, before, strict=True)) >= 2
 
