@@ -19,7 +19,8 @@ printf '#!/bin/sh\\necho %s\\n' "$HEARTH_COMMIT" | install -D /dev/stdin "${*: -
 def build(tmp_path):
     """Returns a function that gets a release into an empty target directory, and returns the number of builds so far."""
     cargo, target = tmp_path / "cargo", tmp_path / "target"
-    shutil.copytree(ROOT / ".ci", tmp_path / ".ci")
+    for directory in (".ci", ".cargo"):
+        shutil.copytree(ROOT / directory, tmp_path / directory)
     (tmp_path / "src").mkdir()
     (tmp_path / "src/main.rs").touch()
     (tmp_path / "Cargo.toml").touch()
