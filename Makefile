@@ -86,13 +86,17 @@ lint: ## Check formatting, clippy, rustdoc, licences, the Python, JavaScript and
 	$(SUITES) lint
 
 # A directory of their own has a lock of its own, so the lints can run beside a build.
-clippy rustdoc: export CARGO_TARGET_DIR := $(TARGET)/lint
+clippy without-test-features rustdoc: export CARGO_TARGET_DIR := $(TARGET)/lint
 
 format:
 	$(CARGO) fmt --all --check
 
 clippy:
 	$(CARGO) clippy --workspace --all-targets --features libfuzzer --locked --quiet -- -D warnings
+
+# Every other step of CI enables the features for tests, which `cargo install` and the packages do not have.
+without-test-features:
+	$(CARGO) check --package hearth --bin hearth --locked --quiet
 
 rustdoc:
 	RUSTDOCFLAGS='-D warnings -A rustdoc::private_intra_doc_links' $(CARGO) doc --workspace --no-deps --document-private-items --locked --quiet

@@ -14,7 +14,7 @@ STANDARD = {"server", "smoke", "crate-tests", "access-test", "black-box", "rust-
 EXTENDED = {"server", "clients", "black-box-extended", "crate-tests-extended", "release-binary", "upgrade-test", "stress-short"}
 # The tests of the smoke steps are part of clients and clients-timing, and those of rust-timing are part of rust-timing-extended.
 EXTENDED |= {"test-programs", "rust-timing-extended", "clients-timing"} | STANDARD - {"smoke", "smoke-timing", "rust-timing"}
-LINT = {"format", "clippy", "rustdoc", "deny", "ruff", "types", "shellcheck", "book"}
+LINT = {"format", "clippy", "without-test-features", "rustdoc", "deny", "ruff", "types", "shellcheck", "book"}
 # A stand-in for make that records its target, reports as pytest and cargo do, and fails for the targets in FAILING.
 # Background steps take a while, and also record their end.
 MAKE = r"""#!/usr/bin/env bash

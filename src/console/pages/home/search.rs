@@ -107,22 +107,22 @@ async fn find_rooms(call: &Call, text: &str) -> Vec<(String, String)> {
 
     let by_prefix = state.services.iter().flat_map(|(domain, _)| {
         let rooms = state.rooms.with_prefix(domain, text, "");
-        rooms.map(|(name, room)| Some((BareJid::new(Some(name), domain), room)))
+        rooms.map(|(name, room)| Some((BareJid::new(Some(name), domain), name.clone(), room)))
     });
     let by_words = state.rooms.iter().map(|(address, room)| {
         let name = names::shown(&address.room);
         let is_match =
             words.matches_fields([Some(name.as_str()), room.settings.natural_name.as_deref()]);
-        is_match.then(|| (address.jid(), room))
+        is_match.then(|| (address.jid(), address.room, room))
     });
 
     let hits = by_prefix.chain(by_words).map(|found| {
-        let (jid, room) = found?;
+        let (jid, name, room) = found?;
         let title = room
             .settings
             .natural_name
             .as_deref()
-            .filter(|title| Some(*title) != jid.node());
+            .filter(|title| *title != name.as_str());
         let title = title.map(|title| format!(" ({title})")).unwrap_or_default();
         Some((names::shown(&jid) + &title, link("room", &[("name", &jid)])))
     });
