@@ -74,7 +74,11 @@ def test_a_killed_node_has_a_reason_a_time_and_advice_that_names_it(nodes, tmp_p
         install_hearth(tmp_path)
         with Terminal(f"hearth cluster remove {name}", tmp_path, {"HEARTH_DATA_DIR": str(others[0].data)}, typed=b"n\n") as prompt:
             assert prompt.wait() == 1
-        for shown in (status, prompt.screen, text(visitor.get(f"node?id={member}&do=remove"))):
+
+        # This key may not remove the node, which the next test needs.
+        reader = others[0].api("POST", "/keys", own=True, json={"name": "reader", "scopes": ["cluster:read"], "expires": None}).json()["key"]
+        scripted = run_cli(others[0], "cluster", "remove", name, environment={"HEARTH_API_SECRET": reader}).stderr
+        for shown in (status, prompt.screen, scripted, text(visitor.get(f"node?id={member}&do=remove"))):
             assert "switches the cluster to store format 7 for good" in shown
 
 

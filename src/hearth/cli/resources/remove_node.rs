@@ -1,24 +1,22 @@
-//! `hearth cluster remove`, whose prompt also says what else the removal makes permanent.
+//! `hearth cluster remove`, which first warns of what else the removal makes permanent.
 
 use clap::ArgMatches;
 use hearth_cluster::Upgrade;
 use hearth_rest::bodies::cluster::{ClusterMember, ClusterStatus};
 use hearth_rest::handlers as api;
 
-use crate::cli::arguments::YES;
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::Verb;
-use crate::cli::{Failure, failure, prompt, request};
+use crate::cli::{Failure, failure, request};
 
 pub(super) fn run(
     shell: &CommandContext,
     verb: &Verb,
     matches: &ArgMatches,
 ) -> Result<(), Failure> {
-    let asks = prompt::is_interactive() && !matches.get_flag(YES) && !shell.client.is_dry_run();
     let id = verb.positional().pop().unwrap_or_default();
 
-    if let Some(node) = request::text(matches, id).filter(|_| asks) {
+    if let Some(node) = request::text(matches, id) {
         let warning = match status(shell) {
             Ok(status) => format_warning(status, &node),
             // The caller may be allowed to remove a node, but not to read the status.
