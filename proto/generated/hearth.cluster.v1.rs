@@ -1022,7 +1022,7 @@ pub mod cluster_client {
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "Ping"));
             self.inner.unary(req, path, codec).await
         }
-        /// Whether the receiver's pings to the given leader are failing too.
+        /// Whether the receiver suspects the given leader too, or has no other leader that works.
         pub async fn suspects(
             &mut self,
             request: impl tonic::IntoRequest<super::SuspectsRequest>,
@@ -1438,7 +1438,7 @@ pub mod cluster_server {
             &self,
             request: tonic::Request<super::PingRequest>,
         ) -> std::result::Result<tonic::Response<super::PingResponse>, tonic::Status>;
-        /// Whether the receiver's pings to the given leader are failing too.
+        /// Whether the receiver suspects the given leader too, or has no other leader that works.
         async fn suspects(
             &self,
             request: tonic::Request<super::SuspectsRequest>,

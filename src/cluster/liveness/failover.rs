@@ -127,12 +127,16 @@ impl Suspicion {
         }
     }
 
+    fn is_suspected(&self, leader: NodeId) -> bool {
+        self.inner.leader.load(Ordering::SeqCst) == leader
+    }
+
     /// Waits until this leader is suspected.
     async fn wait_suspected(&self, leader: NodeId) {
         loop {
             let mut changed = pin!(self.inner.changed.notified());
             changed.as_mut().enable();
-            if self.inner.leader.load(Ordering::SeqCst) == leader {
+            if self.is_suspected(leader) {
                 return;
             }
             changed.await;
@@ -145,16 +149,19 @@ pub(crate) async fn handle_ping(group: &impl RaftCandidate) {
     group.sleep_until(group.now() + PING_INTERVAL).await;
 }
 
-/// Whether this node also suspects `leader`, as asked by another voter.
+/// Whether this node agrees with another voter that `leader` should be replaced.
 pub(crate) async fn handle_suspects(
     group: &impl RaftCandidate,
     suspicion: &Suspicion,
     leader: NodeId,
 ) -> bool {
-    group
-        .within(SUSPICION_TIMEOUT, suspicion.wait_suspected(leader))
-        .await
-        .is_some()
+    let suspected = suspicion.wait_suspected(leader);
+    if group.within(SUSPICION_TIMEOUT, suspected).await.is_some() {
+        return true;
+    }
+
+    // A leader that cannot call this node is unknown here. This node then has no leader, or suspects an earlier one.
+    group.leader().is_none_or(|own| suspicion.is_suspected(own))
 }
 
 /// The task that monitors the leader and replaces it when it fails.

@@ -116,6 +116,13 @@ fn a_leader_that_reaches_only_a_minority_is_replaced() {
     simulate_seeds(Scenario::Promises, 23_389, 1);
 }
 
+/// In these seeds, two of five voters never hear of the leader, because it cannot call them. Then a third is stopped.
+#[test]
+fn voters_that_do_not_know_the_leader_help_to_replace_it() {
+    simulate_seeds(Scenario::Promises, 2_701_080_983, 1);
+    simulate_seeds(Scenario::Promises, 2_701_081_302, 1);
+}
+
 #[test]
 #[ignore = "long"]
 fn promises_of_dozens_of_seeds() {
