@@ -231,8 +231,7 @@ fn check_examples(node: &Node, document: &str, left_out: &[&str]) {
 
 #[test]
 fn the_examples_of_the_openapi_documents_work() {
-    let node = Node::start();
-    crate::record_network(&node);
+    let node = crate::idle::start_node();
     let excluded = [
         // `PUT` creates a room under its own name, so no room is called `bulk`.
         "get /restapi/v1/chatrooms/bulk",

@@ -11,6 +11,7 @@ mod documentation;
 mod federation;
 mod groups;
 mod hostile;
+mod idle;
 mod invitations;
 mod jobs;
 mod keys;
@@ -31,11 +32,6 @@ mod system;
 mod users;
 mod userservice;
 mod vcards;
-
-use std::time::Duration;
-
-use cluster_tests::metrics::Scrape;
-use cluster_tests::wait_for;
 
 /// The start of every XML response.
 pub const PROLOG: &str = r#"<?xml version="1.0" encoding="UTF-8" standalone="yes"?>"#;
@@ -73,20 +69,6 @@ pub fn users(node: &cluster_tests::Node, names: &[&str]) {
             &format!(r#"{{"users":[{}]}}"#, users.join(",")),
         )
         .assert_status(201);
-}
-
-/// Makes the first request with the secret, and waits for the log entry that records its network.
-#[track_caller]
-pub fn record_network(node: &cluster_tests::Node) {
-    let applied = || Scrape::of(&node.address).value("hearth_raft_applied_index");
-    let before = applied();
-    json(node, "/groups");
-
-    wait_for("the record of the network", Duration::from_secs(60), || {
-        (applied() > before)
-            .then_some(())
-            .ok_or_else(|| "no entry".to_owned())
-    });
 }
 
 /// The JSON response to a `GET`.

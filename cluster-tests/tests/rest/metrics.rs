@@ -1,14 +1,13 @@
 //! The metrics page.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
+use cluster_tests::Node;
 use cluster_tests::metrics::Scrape;
 use cluster_tests::rest::BASE;
-use cluster_tests::{Node, wait_for};
 use hearth_base::telemetry::metrics::catalog;
 
-use super::users;
+use super::{idle, users};
 
 /// Metrics that only a leader with other nodes has, or a cluster with findings, zones, webhooks or components.
 const CONDITIONAL_METRICS: [&str; 8] = [
@@ -116,37 +115,13 @@ fn requests_are_counted_by_the_template_of_their_path() {
 
 #[test]
 fn values_follow_the_state_of_the_node() {
-    let node = Node::start();
-    // Timings and the log index are recorded after the response is sent.
-    let entries = |page: &Scrape| page.value("hearth_apply_entries_sum").unwrap();
-    let index =
-        |page: &Scrape, what: &str| page.value(&format!("hearth_raft_{what}_index")).unwrap();
-    let indexes = ["last_log", "committed", "applied"];
-    let quiet = || {
-        wait_for(
-            "all that was written to be applied and noted",
-            Duration::from_secs(60),
-            || {
-                let page = Scrape::of(&node.address);
-                // The first index is 0.
-                let is_quiet = indexes
-                    .iter()
-                    .all(|what| index(&page, what) + 1.0 == entries(&page));
-                if is_quiet {
-                    Ok(page)
-                } else {
-                    Err(format!("{page:?}"))
-                }
-            },
-        )
-    };
-    crate::record_network(&node);
-    let before = quiet();
+    let node = idle::start_node();
+    let before = idle::scrape(&node);
     users(&node, &["ann", "bob"]);
     node.client()
         .body("POST", "/groups", r#"{"name":"friends","description":""}"#)
         .assert_status(201);
-    let after = quiet();
+    let after = idle::scrape(&node);
     let grown = |series: &str| after.value(series).unwrap() - before.value(series).unwrap();
     assert_eq!(
         (
@@ -156,8 +131,8 @@ fn values_follow_the_state_of_the_node() {
         ),
         (2.0, 1.0, 0.0)
     );
-    for what in indexes {
-        assert_eq!(index(&after, what) - index(&before, what), 2.0, "{what}");
+    for index in idle::INDEXES {
+        assert_eq!(grown(index), 2.0, "{index}");
     }
     assert!(
         grown("hearth_log_flush_seconds_count") >= 2.0
