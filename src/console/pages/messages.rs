@@ -112,7 +112,7 @@ fn conversation_links(user: &str, conversations: &[Conversation]) -> Markup {
 }
 
 fn table(call: &Call, room: Option<&BareJid>, messages: &[ChatMessage]) -> Markup {
-    let moderated = room.filter(|_| moderation::may_remove(call));
+    let moderated = room.filter(|_| moderation::may_moderate(call));
 
     html! {
         div.scroll { table {
@@ -129,7 +129,7 @@ fn table(call: &Call, room: Option<&BareJid>, messages: &[ChatMessage]) -> Marku
                     @if message.retracted { td.quiet { "Removed" } }
                     @else if message.encrypted { td.quiet { "Encrypted" } }
                     @else { td.message dir="auto" { (message.body.as_deref().unwrap_or_default()) } }
-                    @if let Some(room) = moderated { td { @if !message.retracted { (moderation::remove_button(call, room, &message.id)) } } }
+                    @if let Some(room) = moderated { td { @if !message.retracted { (moderation::buttons(call, room, &message.id, BareJid::parse(&message.from).ok().as_ref())) } } }
                 }
             } }
         } }

@@ -59,6 +59,30 @@ fn a_spammer_is_banned_with_their_messages() {
 }
 
 #[test]
+fn an_author_is_banned_from_the_archive_and_their_messages_are_removed_later() {
+    let node = TestNode::start();
+    let room = node.create_room("admin");
+    let spammer = node.online();
+    spammer.join(&room, "sam");
+    spammer.say(&room, "spam", &body("buy now"));
+
+    let archive = format!("messages?room={room}");
+    let mut desk = Desk::new(&node);
+    desk.open(&archive)
+        .submit("ban", &[])
+        .says(&format!("Ban {} from", spammer.name));
+    desk.submit("ban", &[]).says("Banned from");
+    assert!(room_bodies(&node, &room).contains("buy now"));
+
+    desk.open(&archive)
+        .submit("ban", &[])
+        .says(&format!("Remove the messages of {} from", spammer.name))
+        .says("already banned");
+    desk.submit("ban", &[]).says("Removed 1 message");
+    assert!(!room_bodies(&node, &room).contains("buy now"));
+}
+
+#[test]
 fn one_message_is_removed_from_either_list() {
     let node = TestNode::start();
     let room = node.create_room("admin");

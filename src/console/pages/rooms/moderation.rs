@@ -20,21 +20,28 @@ pub(super) const TAB: &str = "words";
 /// The search for each one's messages reads the archive.
 const MAX_BANNED: usize = 20;
 
-pub(crate) fn may_remove(call: &Call) -> bool {
+fn may_remove(call: &Call) -> bool {
     call.may_send("room", "remove-message")
 }
 
-pub(crate) fn remove_button(call: &Call, room: &BareJid, id: &str) -> Markup {
-    call.action_button(
-        "room",
-        "remove-message",
-        &[("name", room), ("tab", TAB), ("message", id)],
-        "Remove…",
-    )
+pub(crate) fn may_moderate(call: &Call) -> bool {
+    may_remove(call) || call.may_send("room", "ban")
+}
+
+/// The buttons beside a message, both in the room's recent messages and in its archive.
+pub(crate) fn buttons(call: &Call, room: &BareJid, id: &str, author: Option<&BareJid>) -> Markup {
+    let author = author.filter(|author| author.has_node() && *author != room);
+
+    html! {
+        div.row-actions {
+            (call.action_button("room", "remove-message", &[("name", room), ("tab", TAB), ("message", id)], "Remove…"))
+            @if let Some(author) = author { (call.action_button("room", "ban", &[("name", room), ("tab", TAB), ("user", author)], "Ban the author…")) }
+        }
+    }
 }
 
 pub(super) fn tab(target: &Target, room: &Room) -> Markup {
-    let has_actions = may_remove(target.call) || target.call.may_send("room", "ban");
+    let has_actions = may_moderate(target.call);
 
     // The notice of a removal comes from the server itself.
     let server = BareJid::new(None, target.call.service().domain());
@@ -53,26 +60,21 @@ pub(super) fn tab(target: &Target, room: &Room) -> Markup {
                     td.time { (time(message.at)) }
                     td { b { (message.nick.as_str()) } }
                     td.message dir="auto" { (message.body) }
-                    @if has_actions { td { (buttons(target, message)) } }
+                    @if has_actions { td { (recent_buttons(target, message)) } }
                 } } }
             } }
         }
     }
 }
 
-fn buttons(Target { call, jid, .. }: &Target, message: &GroupchatMessage) -> Markup {
+fn recent_buttons(Target { call, jid, .. }: &Target, message: &GroupchatMessage) -> Markup {
     let author = &message.from.bare;
     if author == jid || call.state.messages.retracted.contains(message.id) {
         return Markup::default();
     }
 
     let id = call.service().archive.ids(&call.state).of(message.id);
-    html! {
-        div.row-actions {
-            (remove_button(call, jid, &id))
-            @if author.has_node() { (call.action_button("room", "ban", &[("name", jid), ("tab", TAB), ("user", author)], "Ban the author…")) }
-        }
-    }
+    buttons(call, jid, &id, Some(author))
 }
 
 /// Unlike a [`Confirmation`](crate::ui::confirm::Confirmation), it can have fields to fill in.
@@ -196,22 +198,44 @@ pub(super) async fn confirm_ban(
             .len();
     }
 
+    let only_removes = messages > 0 && are_banned(target.find(&states.before)?, &users);
+    let (title, explanation, button) = match only_removes {
+        true => (
+            format!(
+                "Remove the messages of {} from {}",
+                list(&names),
+                target.name
+            ),
+            "They are already banned from the room.",
+            "Remove the messages",
+        ),
+        false => (
+            format!("Ban {} from {}", list(&names), target.name),
+            "A banned user is removed from the room, and cannot join it or read its archive.",
+            "Ban",
+        ),
+    };
+
     let content = html! {
         @for user in &users { input type="hidden" name="user" value=(user); }
-        p { "A banned user is removed from the room, and cannot join it or read its archive." }
+        p { (explanation) }
         @for warning in names.iter().filter_map(|named| ineffective(call, &states.after, room, named)) { p.notice { "The ban will have no effect. " (warning) } }
-        @if messages > 0 {
+        @if only_removes {
+            input type="hidden" name="messages" value="on";
+            p { "This removes " (count(messages, "message", "messages")) " that they sent to it, and cannot be undone." }
+            (reason_field(call))
+        } @else if messages > 0 {
             label.tick { input type="checkbox" name="messages" checked[call.form.has("messages")]; "Also remove " (count(messages, "message", "messages")) " that they sent to this room. This cannot be undone." }
             (reason_field(call))
         }
     };
-    Ok(question(
-        target,
-        "ban",
-        &format!("Ban {} from {}", list(&names), target.name),
-        content,
-        "Ban",
-    ))
+    Ok(question(target, "ban", &title, content, button))
+}
+
+fn are_banned(room: &Room, users: &BTreeSet<BareJid>) -> bool {
+    users.iter().all(|user| {
+        room.affiliations.of(&Affiliate::User(user.clone())) == Some(Affiliation::Outcast)
+    })
 }
 
 fn checked_names(call: &Call, users: &BTreeSet<BareJid>) -> Result<Vec<Named>> {
@@ -254,10 +278,7 @@ pub(super) async fn ban(target: &Target<'_>) -> Result<FormOutcome> {
     let states = call
         .change(async |caller| grant_to(target, caller, Affiliation::Outcast, &names).await)
         .await?;
-    let earlier = &target.find(&states.before)?.affiliations;
-    let was_banned =
-        |user: &BareJid| earlier.of(&Affiliate::User(user.clone())) == Some(Affiliation::Outcast);
-    let text = match users.iter().all(was_banned) && !call.was_applied() {
+    let text = match are_banned(target.find(&states.before)?, &users) && !call.was_applied() {
         true => format!("Already banned from {name}: {}.", list(&names)),
         false => format!("Banned from {name}: {}.", list(&names)),
     };
@@ -293,9 +314,9 @@ pub(super) async fn ban(target: &Target<'_>) -> Result<FormOutcome> {
     })
 }
 
-/// The button asks the same question again, because the list of messages may no longer show the authors.
+/// The button names the authors again, because the list of messages may no longer show the authors.
 fn offer_more(target: &Target, done: FormOutcome, users: &BTreeSet<BareJid>) -> FormOutcome {
-    let mut fields = vec![("name", target.jid.as_str()), ("messages", "on")];
+    let mut fields = vec![("name", target.jid.as_str())];
     fields.extend(users.iter().map(|user| ("user", user.as_str())));
 
     done.with_warning(Some("There may be older ones.".into()))
