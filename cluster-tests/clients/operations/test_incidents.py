@@ -207,7 +207,7 @@ def test_every_node_reports_a_link_that_fails_in_one_direction_and_requests_over
         error = ann.expect("iq", type="error")
         assert (error.get("id"), error.error) == (id, "service-unavailable")
     # If the leader failed, these two could not be sure to elect another.
-    assert [overview(node)["health"]["summary"] for node in nodes] == [f"Critical: {message}."] * 3
+    assert [overview(node)["health"]["summary"] for node in nodes] == [f"Critical: {message}. Tolerates no failures."] * 3
     bob.send(f"<iq type='get' id='reverse' to='{ann.jid}/r'><ping xmlns='urn:xmpp:ping'/></iq>")
     assert bob.expect("iq", id="reverse").error == "service-unavailable"
     network.link(caller, callee).set()

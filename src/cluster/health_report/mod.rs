@@ -459,7 +459,11 @@ impl Verdict {
         };
         if let Some(worst) = self.problems.first().filter(|_| !self.is_healthy()) {
             let line = format!("{}: {}.", worst.finding.severity.label(), worst.text());
-            return match worst.finding.is(Check::Members) || worst.finding.is(Check::DiskStall) {
+            let reduces_tolerance = [Check::Members, Check::DiskStall, Check::Connectivity];
+            return match reduces_tolerance
+                .into_iter()
+                .any(|check| worst.finding.is(check))
+            {
                 true => format!("{line} {tolerance}"),
                 false => line,
             };

@@ -132,7 +132,10 @@ fn only_voters_that_store_entries_count_as_redundancy() {
 #[test]
 fn a_link_that_fails_in_one_direction_is_named() {
     let verdict = verdict(5, |all| second(all).unreachable = vec![3]);
-    assert_eq!(verdict.headline(), "Degraded: n2 cannot reach n3.");
+    assert_eq!(
+        verdict.headline(),
+        "Degraded: n2 cannot reach n3. Tolerates 1 failure."
+    );
 }
 
 #[test]
