@@ -1,8 +1,5 @@
 """A node that gets no further threads, or little CPU time, keeps serving and says what it lacks."""
 
-import contextlib
-import signal
-import threading
 import time
 
 import pytest
@@ -14,6 +11,7 @@ from harness.health import finding, node_name, overview
 from harness.metrics import metric
 from harness.node import Node
 from harness.rest import create_user
+from harness.throttle import HighPriority, throttled
 from harness.waiting import eventually
 
 # After this many seconds, Tokio ends an idle thread.
@@ -43,28 +41,9 @@ def test_a_node_that_cannot_start_threads_works_with_those_that_it_has(request):
     assert node.api("GET", "/backup", own=True, accept="*/*").ok
 
 
-@contextlib.contextmanager
-def throttled(node: Node):
-    """Lets it run for a tenth of the time, as a CPU quota does."""
-
-    def throttle():
-        while not is_over.wait(0.02):
-            node.process.send_signal(signal.SIGSTOP)
-            time.sleep(0.18)
-            node.process.send_signal(signal.SIGCONT)
-
-    is_over = threading.Event()
-    (throttler := threading.Thread(target=throttle)).start()
-    try:
-        yield
-    finally:
-        is_over.set()
-        throttler.join()
-
-
 @pytest.mark.timing
-def test_a_leader_with_a_tenth_of_the_cpu_is_named_until_it_hands_over(request):
-    nodes = start_cluster()
+def test_a_throttled_leader_is_named_until_it_hands_over(request):
+    nodes = start_cluster(faults=lambda _: [HighPriority()])
     for node in nodes:
         request.addfinalizer(node.kill)
     slow = leader(nodes)
