@@ -27,7 +27,7 @@ use hearth_raft::NodeId;
 use tokio::sync::Notify;
 
 use crate::openraft_group::OpenraftGroup;
-use crate::raft_group::RaftCandidate;
+use crate::raft_group::{GroupMember, RaftCandidate};
 use crate::rpc::MAX_ROUND_TRIP;
 
 /// How long the response to a ping is delayed, which paces the pings.
@@ -316,21 +316,36 @@ impl<G: RaftCandidate> FastFailover<G> {
             }
         }
 
-        self.campaign().await;
+        self.campaign(allowance).await;
     }
 
     /// Starts an election, and repeats it until this node's term is above that of every candidate
     /// that it has rejected. Such a candidate has voted for itself in its own term.
-    async fn campaign(&self) {
+    async fn campaign(&self, allowance: Duration) {
         for _ in 0..MAX_CAMPAIGNS {
             let before = self.group.term();
             self.group.campaign().await;
 
             let new_term = self.group.wait_for_leader(|_, term| term > before);
             let _ = self.group.within(REJECTED_CANDIDATE_DELAY, new_term).await;
-            if *self.group.election_hints().refused().borrow() < self.group.term() {
+
+            let rival = self.rejects_rival(before);
+            if self.group.within(CAMPAIGN_STAGGER + allowance, rival).await != Some(true) {
                 return;
             }
+        }
+    }
+
+    /// Whether this node rejects a candidate of its current term before a leader is elected after term `before`. A
+    /// restarted voter with a stale state can take the same turn, and its request can arrive at any time.
+    async fn rejects_rival(&self, before: u64) -> bool {
+        let mut refused = self.group.election_hints().refused();
+        let rejection = async { drop(refused.wait_for(|term| *term >= self.group.term()).await) };
+
+        tokio::select! {
+            biased;
+            () = self.group.wait_for_leader(|leader, term| leader.is_some() && term > before) => false,
+            () = rejection => true,
         }
     }
 
@@ -347,25 +362,24 @@ impl<G: RaftCandidate> FastFailover<G> {
         }
     }
 
-    /// This node's position among the live voters by seniority, not counting the failed leader.
-    /// `None` if this node is not a voter, or is not up in the replicated state.
+    /// This node's position among the voters by seniority, not counting the failed leader. `None` if it is not a voter.
+    ///
+    /// A voter that is not up in the replicated state, as just after a restart, comes last. It needs a turn, because its
+    /// log may be the only one that can win.
     fn turn(&self, failed_leader: NodeId) -> Option<u32> {
-        let voters = self
-            .group
-            .members()
-            .into_iter()
-            .filter(|member| member.voter && member.id != failed_leader);
-        let voters: Vec<(NodeId, _)> = voters
-            .filter_map(|member| Some((member.id, member.address?.uuid)))
-            .collect();
-
         let state = self.views.load();
-        let mut by_seniority = state
-            .nodes
+        let seniority = |member: &GroupMember| {
+            let uuid = member.address.as_ref()?.uuid;
+            state.nodes.iter().position(|up| up.node == uuid)
+        };
+
+        let mut voters = self.group.members();
+        voters.retain(|member| member.voter && member.id != failed_leader);
+        voters.sort_by_key(|voter| (seniority(voter).unwrap_or(usize::MAX), voter.id));
+
+        let turn = voters
             .iter()
-            .filter_map(|up| voters.iter().find(|(_, uuid)| *uuid == up.node));
-        by_seniority
-            .position(|(id, _)| *id == self.group.me())
-            .and_then(|turn| u32::try_from(turn).ok())
+            .position(|voter| voter.id == self.group.me())?;
+        u32::try_from(turn).ok()
     }
 }

@@ -8,6 +8,7 @@
 //! nemesis      injects faults                    operator   removes nodes
 //! maintenance  restarts nodes in turn            placement  checks voters and leader by zone
 //! promises     tries what the status promises    status     collects that status
+//! failover     times an election after a restart
 //! clients      read and write meanwhile          checker    reports broken invariants
 //! world        hosts with their disks            server     a process with all the cluster code
 //! process      implements the traits of          machine    Raft's state machine
@@ -24,6 +25,7 @@ mod checker;
 mod clients;
 mod clocks;
 mod disk;
+mod failover;
 mod flag;
 mod link;
 mod machine;

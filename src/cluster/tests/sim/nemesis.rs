@@ -134,6 +134,7 @@ const CUT: Faults = Faults {
     cut: true,
     drops_calls: false,
     delays_acknowledgements: false,
+    delay: Duration::ZERO,
     lost: 0,
     late: 0,
     duplicated: 0,

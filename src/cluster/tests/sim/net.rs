@@ -32,6 +32,8 @@ pub(crate) struct Faults {
     pub drops_calls: bool,
     /// Delays every response to an append, so that the leader learns of commits late.
     pub delays_acknowledgements: bool,
+    /// Is added to the latency of every message.
+    pub delay: Duration,
     pub lost: u64,
     pub late: u64,
     pub duplicated: u64,
@@ -176,7 +178,7 @@ impl Net {
         } else {
             LATENCY_MS
         };
-        SimRuntime::sleep(self.rng.time(range)).await;
+        SimRuntime::sleep(self.rng.time(range) + faults.delay).await;
         if self.faults(from, to).cut {
             return future::pending().await;
         }

@@ -29,11 +29,11 @@ use crate::restart::{Candidate, can_spare};
 const MAX_NODES: u64 = 9;
 const MAX_ZONES: u64 = 4;
 /// Long enough for failures to be detected, and for seats to change.
-const SETTLING_TIME: Duration = Duration::from_secs(12);
+pub(super) const SETTLING_TIME: Duration = Duration::from_secs(12);
 /// How many promises one simulation carries out.
 const TRIALS: usize = 3;
 
-const SETUP: Setup = Setup {
+pub(super) const SETUP: Setup = Setup {
     fence_after: Duration::from_secs(3),
     timeouts: Timeouts {
         fence: Duration::from_secs(3),

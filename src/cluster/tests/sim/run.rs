@@ -15,7 +15,7 @@ use super::runtime::SimRuntime;
 use super::server::{Server, Setup};
 use super::types::now;
 use super::world::World;
-use super::{clocks, maintenance, nemesis, operator, placement, promises};
+use super::{clocks, failover, maintenance, nemesis, operator, placement, promises};
 use crate::membership::plan::Timeouts;
 use crate::raft_group::{RaftClient, RaftMember};
 
@@ -124,6 +124,8 @@ pub(crate) enum Scenario {
     Faults,
     /// See [`promises`].
     Promises,
+    /// See [`failover`].
+    Failover,
 }
 
 /// Runs the simulation of this seed.
@@ -134,6 +136,7 @@ pub(crate) fn simulate(scenario: Scenario, seed: u64, traced: bool) -> Simulatio
     match scenario {
         Scenario::Faults => runtime.block_on(run(rng, checker.clone())),
         Scenario::Promises => runtime.block_on(promises::run(rng, checker.clone())),
+        Scenario::Failover => runtime.block_on(failover::run(rng, checker.clone())),
     }
     let (violations, trace, counts) = checker.verdict();
     SimulationResult {

@@ -135,6 +135,17 @@ fn promises_of_hundreds_of_seeds() {
     simulate_selected_seeds(Scenario::Promises);
 }
 
+#[test]
+fn failovers_of_a_few_seeds() {
+    simulate_seeds(Scenario::Failover, 0, FEW_SEEDS);
+}
+
+#[test]
+#[ignore = "slow"]
+fn failovers_of_hundreds_of_seeds() {
+    simulate_selected_seeds(Scenario::Failover);
+}
+
 fn simulate_selected_seeds(scenario: Scenario) {
     if let Some(seed) = number("HEARTH_SIM_SEED") {
         let verdict = simulate(scenario, seed, true);
@@ -186,6 +197,7 @@ fn simulate_seeds(scenario: Scenario, first: u64, seeds: u64) {
     let expected: &[&str] = match scenario {
         Scenario::Faults => &EXPECTED_EVENTS,
         Scenario::Promises => &EXPECTED_TRIALS,
+        Scenario::Failover => &["campaigns"],
     };
     let missing: Vec<_> = expected
         .iter()
