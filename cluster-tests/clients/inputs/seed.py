@@ -79,6 +79,9 @@ def rooms(world: World) -> None:
 
 def clients(world: World) -> None:
     """What only XMPP clients create. Ann is online, and Bob is not."""
+    # The clients answer no pings, and a test can take longer than the idle timeout.
+    world.openfire("POST /system/properties", {"key": "xmpp.client.idle", "value": "-1"})
+
     wait_for_pubsub(world.node, "sam")
     for name in ("push", "irc"):
         world.api("POST /components", {"name": name, "secret": "secret"})
