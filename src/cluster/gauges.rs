@@ -44,15 +44,16 @@ impl Gauges {
     }
 
     pub fn read(&self) -> RaftReading {
+        let own = self.node.indexes();
+
         let metrics = self.node.raft().metrics();
         let metrics = metrics.borrow_watched();
-        let last_log = metrics.last_log_index.unwrap_or(0);
         let members = metrics.membership_config.membership();
         let lag = |(node, confirmed): (&NodeId, &Option<_>)| {
             // A new leader knows nothing about a node that has not answered yet.
             confirmed
                 .is_some()
-                .then(|| (*node, last_log.saturating_sub(index(confirmed))))
+                .then(|| (*node, own.last_log.saturating_sub(index(confirmed))))
         };
         RaftReading {
             term: metrics.current_term,
@@ -60,9 +61,9 @@ impl Gauges {
             is_leader: metrics.current_leader == Some(metrics.id),
             voters: members.voter_ids().count(),
             learners: members.non_write_voter_ids().count(),
-            last_log,
-            committed: index(&metrics.cluster_committed).max(index(&metrics.local_committed)),
-            applied: index(&metrics.last_applied),
+            last_log: own.last_log,
+            committed: index(&metrics.cluster_committed).max(own.committed),
+            applied: own.applied,
             snapshot: index(&metrics.snapshot),
             purged: index(&metrics.purged),
             lags: metrics

@@ -82,6 +82,7 @@ pub use known_gaps::suspect_at_start;
 pub use network::CommitDemand;
 pub(crate) use node::RaftNode;
 pub use peer_addresses::PeerAddresses;
+pub use progress::{ApplyProgress, LogIndexes};
 pub use recovery::{Salvage, StoppedNode, salvage};
 pub use scrub::ScrubPace;
 pub use server::RaftService;
@@ -90,7 +91,7 @@ pub use snapshot::table_space;
 pub use snapshot::{FetchFailure, NeededSnapshot};
 pub use start::{BOOTSTRAP_NODE_ID, StartMode, open};
 pub use types::{LeaderId, LogId, NodeId, Payload, Vote};
-pub use {peer_addresses::member_addresses, progress::ApplyProgress, start::raft_config};
+pub use {peer_addresses::member_addresses, start::raft_config};
 
 /// The Raft node with the real state machine.
 pub type Node = RaftNode<hearth_actors::Actors>;

@@ -31,7 +31,7 @@ use super::identity::Identity;
 use super::log_store::LogStore;
 use super::network::CommitDemand;
 use super::peer_addresses::PeerAddresses;
-use super::progress::ApplyProgress;
+use super::progress::{ApplyProgress, LogIndexes};
 use super::snapshot::SnapshotStore;
 use super::state_machine::StateMachine;
 use super::types::TypeConfig;
@@ -144,6 +144,24 @@ impl<R: Replica> RaftNode<R> {
     /// How far the log is applied.
     pub fn progress(&self) -> &ApplyProgress {
         &self.inner.progress
+    }
+
+    /// The indexes for reports. They include every write that this node has acknowledged.
+    ///
+    /// openraft updates its metrics only after a response is sent, so those can be behind.
+    pub fn indexes(&self) -> LogIndexes {
+        let applied = self.progress().applied();
+
+        let metrics = self.inner.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        let last_log = metrics.last_log_index.unwrap_or(0);
+        let committed = metrics.local_committed.map_or(0, |id| id.index);
+
+        LogIndexes {
+            last_log: last_log.max(applied),
+            committed: committed.max(applied),
+            applied,
+        }
     }
 
     pub fn commit_demand(&self) -> &CommitDemand {

@@ -8,6 +8,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use hearth_base::sync::{Mutex, MutexGuard};
 use tokio::sync::oneshot;
 
+/// How far this node's log is written, committed and applied. Each is 0 while there is no such entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LogIndexes {
+    pub last_log: u64,
+    pub committed: u64,
+    pub applied: u64,
+}
+
 /// The index up to which readers see all changes. Clones share it.
 #[derive(Clone, Debug, Default)]
 pub struct ApplyProgress {

@@ -39,7 +39,7 @@ pub(crate) fn start_node() -> Node {
     node
 }
 
-/// The metrics once they agree on the length of the log. They are updated after a write has been answered.
+/// The metrics once they agree on the length of the log. The histograms are updated after a write has been answered.
 #[track_caller]
 pub(crate) fn scrape(node: &Node) -> Scrape {
     scrape_when(node, "all entries to be applied and counted", |page| {

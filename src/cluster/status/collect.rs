@@ -87,6 +87,7 @@ impl Cluster {
             .into_iter()
             .map(|(node, host)| wire::MemberHost { node, host });
         let announcements = self.incident_store.records().encode_announcements();
+        let indexes = self.group.node().indexes();
         let metrics = self.group.node().raft().metrics();
         let metrics = metrics.borrow_watched();
         let identity = self.group.node().identity();
@@ -102,9 +103,9 @@ impl Cluster {
             term: metrics.current_term,
             role: role(metrics.state).to_owned(),
             leader: metrics.current_leader.unwrap_or(0),
-            last_log: metrics.last_log_index.unwrap_or(0),
-            committed: metrics.local_committed.map_or(0, |id| id.index),
-            applied: self.group.applied(),
+            last_log: indexes.last_log,
+            committed: indexes.committed,
+            applied: indexes.applied,
             checksum: checksum.map(|sum| sum.to_vec().into()),
             draining: self.own.is_draining(),
             memory: memory.resident.unwrap_or(0),

@@ -36,7 +36,7 @@ use hearth_store::index::ArchiveIndex;
 use hearth_store::tables::Tables;
 use hearth_store::writer::Writer;
 use openraft::EntryPayload;
-use tokio::sync::watch;
+use tokio::sync::{oneshot, watch};
 
 use super::compaction::{CompactionPolicy, LogGrowth};
 use super::log_store::{CacheLimits, LogStore, RecoveredLog};
@@ -60,6 +60,8 @@ pub(crate) struct TestReplica {
     values: Mutex<Values>,
     published: Mutex<Values>,
     publishes: Mutex<Vec<u64>>,
+    /// The next batch sends its responses, and waits for this before it returns to openraft.
+    pause: Mutex<Option<oneshot::Receiver<()>>>,
 }
 
 /// The key of a payload that the replica cannot apply.
@@ -166,7 +168,13 @@ impl Replica for TestReplica {
         observer.applied(applied.collect::<Result<_, _>>()?, Vec::new());
         *self.published.lock() = self.values.lock().clone();
         self.publishes.lock().push(upto);
-        Ok(observer.published())
+
+        let pause = self.pause.lock().take();
+        let output = observer.published();
+        if let Some(pause) = pause {
+            pause.await.unwrap();
+        }
+        Ok(output)
     }
 
     fn table_keys(&self, _: Table) -> Range<u64> {

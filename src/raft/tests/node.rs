@@ -11,10 +11,11 @@ use hearth_store::engine::{Engine, MemoryDisk};
 use hearth_store::testing::SeededRng;
 use hearth_store::{Keyspace, Order};
 use openraft::async_runtime::WatchReceiver;
+use tokio::sync::oneshot;
 
 use super::{INVALID, TestReplica};
 use crate::start::open_with;
-use crate::{Payload, RaftNode, StartMode};
+use crate::{LogIndexes, Payload, RaftNode, StartMode};
 
 pub(crate) const SLED: Engine = Engine::Sled {
     cache_bytes: 8 << 20,
@@ -125,6 +126,29 @@ async fn an_acknowledged_write_is_in_the_state_and_in_the_table() {
     }
     started.node.close().await.unwrap();
     assert!(tables.get(Keyspace::Audit, 3).is_err(), "closed");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_reported_indexes_include_an_acknowledged_write() {
+    let dir = tempfile::tempdir().unwrap();
+    let started = start(dir.path(), SLED, &no_snapshots()).await;
+
+    // Otherwise the pause could hold one of the node's first entries instead.
+    started.write(1, b"first").await.unwrap();
+
+    let (resume, pause) = oneshot::channel();
+    *started.replica.pause.lock() = Some(pause);
+    let index = started.write(1, b"second").await.unwrap();
+
+    let expected = LogIndexes {
+        last_log: index,
+        committed: index,
+        applied: index,
+    };
+    assert_eq!(started.node.indexes(), expected);
+
+    resume.send(()).unwrap();
+    started.node.close().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
