@@ -262,7 +262,7 @@ clients-slow-timing: server venv
 	$(PYTEST_SUITE) -m 'slow and timing'
 
 # The commit of the last release. Set OLD to use an existing binary instead.
-RELEASE := 9e04aec
+RELEASE := 5daf694
 OLD ?= $(TARGET)/released/$(RELEASE)/hearth
 upgrade-test: export OLD := $(abspath $(OLD))
 test-one: export OLD := $(wildcard $(abspath $(OLD)))

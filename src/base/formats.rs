@@ -28,7 +28,7 @@ use serde::ser::{Serialize, Serializer};
 pub const OLDEST: u8 = 1;
 
 /// The newest format that is read and written.
-pub const NEWEST: u8 = 7;
+pub const NEWEST: u8 = 8;
 
 thread_local! {
     /// The format that this thread is currently encoding or decoding.
