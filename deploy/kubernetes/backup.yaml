@@ -49,7 +49,7 @@ spec:
               type: RuntimeDefault
           containers:
             - name: backup
-              image: hearth:0.7.0
+              image: hearth:0.8.0
               imagePullPolicy: IfNotPresent
               securityContext:
                 allowPrivilegeEscalation: false

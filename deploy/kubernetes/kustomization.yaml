@@ -22,4 +22,4 @@ labels:
 images:
   - name: hearth
     newName: hearth
-    newTag: 0.7.0
+    newTag: 0.8.0

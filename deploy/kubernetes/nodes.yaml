@@ -65,7 +65,7 @@ spec:
       terminationGracePeriodSeconds: 90
       containers:
         - name: hearth
-          image: hearth:0.7.0
+          image: hearth:0.8.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

@@ -443,7 +443,7 @@ fn released(format: &str) -> PathBuf {
 /// There is one backup for each released format, with the data from [`sample`].
 #[test]
 fn backups_of_every_format_are_restored() {
-    for format in ["1", "2", "3", "4", "5", "6"] {
+    for format in ["1", "2", "3", "4", "5", "6", "7"] {
         let dir = tempfile::tempdir().unwrap();
         let file = released(format);
         assert_eq!(verify(&file)["format"].to_string(), format);

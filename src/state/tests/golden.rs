@@ -47,10 +47,11 @@ const ALL: [Golden; NEWEST as usize] = [
     golden!(5),
     golden!(6),
     golden!(7),
+    golden!(8),
 ];
 
 /// The format whose files [`write_golden`] writes.
-const UNRELEASED: u8 = 7;
+const UNRELEASED: u8 = 8;
 
 fn bytes(file: &str) -> Vec<Vec<u8>> {
     let hex = file.lines().map(|line| line.split(' ').next().unwrap());
