@@ -3,8 +3,9 @@
 use super::operation::DirectoryChange::{self, *};
 use super::operation::GroupRole::*;
 use super::operation::Operation::{self, *};
-use super::operation::{Action, Party, Rank, Role};
+use super::operation::{Action, Method, Party, Rank, Role, RoomFields};
 use super::replay;
+use super::slips::Slip;
 
 const BOTH_SCOPES: &[&str] = &["users:read", "groups:read"];
 
@@ -141,5 +142,57 @@ fn a_held_sync_revokes_the_role_of_a_user_who_has_left() {
         Directory(RemoveOthers),
         Directory(RemoveUser("rae")),
         staff(vec!["tim"]),
+    ]);
+}
+
+fn careless(slip: Slip, meant: Operation) -> Operation {
+    Careless(slip, Box::new(meant))
+}
+
+#[test]
+fn a_new_description_neither_opens_a_room_nor_ends_its_archive() {
+    check(&[
+        Affiliate("lobby", Party::User("bob.roe"), Rank::Outcast),
+        WriteRoom("board", Method::Put, RoomFields::default()),
+        WriteRoom("lobby", Method::Post, RoomFields::default()),
+        Announce(101),
+    ]);
+}
+
+#[test]
+fn a_carelessly_written_ban_holds_or_is_refused() {
+    let ban = |party| Affiliate("lobby", party, Rank::Outcast);
+    check(&[
+        careless(Slip::DottedUser, ban(Party::User("bob.roe"))),
+        careless(Slip::MisspeltGroup, ban(Party::Group("Sales"))),
+        careless(Slip::LowercaseGroup, ban(Party::Group("Sales"))),
+    ]);
+}
+
+#[test]
+fn a_misspelt_field_counts_or_is_refused() {
+    check(&[
+        careless(Slip::CapitalisedFields, Operation::SetPassword("ann.lee", 101)),
+        careless(Slip::MisspeltFields, Operation::SetPassword("bob.roe", 102)),
+    ]);
+}
+
+#[test]
+fn a_missing_name_gets_no_role_and_joins_no_group() {
+    check(&[
+        Join("cem.kaya", "Sales"),
+        Appoint("cem.kaya"),
+        CreateUser("cem.kaya", 101),
+    ]);
+}
+
+#[test]
+fn history_outlives_a_year_its_sender_and_an_unconfirmed_retention() {
+    check(&[
+        SendContract("bob.roe", "ann.lee", 101),
+        Announce(102),
+        DeleteUser("bob.roe"),
+        WaitDays(400),
+        SetRetention("7"),
     ]);
 }

@@ -8,9 +8,10 @@ use cluster_tests::SeededRng;
 
 use super::model::Model;
 use super::operation::{
-    Action, DIRECTORY_USERS, DirectoryChange, GROUPS, GroupRole, LOCAL_USERS, Name, Operation,
-    Party, Rank, Role, Scopes, Secret,
+    Action, DIRECTORY_USERS, DirectoryChange, GROUPS, GroupRole, LOCAL_USERS, Method, Name, Operation,
+    Party, ROOMS, Rank, Role, RoomFields, Scopes, Secret,
 };
+use super::slips::Slip;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Area {
@@ -41,7 +42,7 @@ pub(super) const THEMES: [&[Area]; 10] = {
         &[Accounts, Groups, Rooms],
         &[Directory, Directory, Rooms, Rules],
         &[Directory, Directory, GroupRoles],
-        &[Record],
+        &[Record, Record, Record, Rooms],
     ]
 };
 
@@ -62,7 +63,6 @@ const PHASES: [(Phase, usize); 5] = [
     (Phase::Return, 4),
 ];
 
-const ROOMS: [Name; 2] = ["board", "lobby"];
 const KEY: Name = "portal";
 const KEY_SCOPES: [Scopes; 3] = [
     &["users:read"],
@@ -103,13 +103,24 @@ impl Generator {
         }
 
         let operation = self.queued.pop()?;
-        Some(if operation.manifest_kind().is_some() && self.chance(3) {
+        let operation = if operation.manifest_kind().is_some() && self.chance(3) {
             Operation::Manifest(Box::new(operation))
         } else if operation.patch_endpoint().is_some() && self.chance(2) {
             Operation::Patch(Box::new(operation))
         } else {
             operation
-        })
+        };
+
+        let slips = Slip::possible_in(&operation);
+        if slips.is_empty() || !self.chance(3) {
+            return Some(operation);
+        }
+
+        // A script whose request was refused corrects it, so that the sequence still gets where it was going.
+        if self.chance(2) {
+            self.queued.push(operation.change().clone());
+        }
+        Some(Operation::Careless(self.rng.pick(&slips), Box::new(operation)))
     }
 
     fn draw(&mut self, usual: Phase, model: &Model) -> Vec<Operation> {
@@ -142,7 +153,11 @@ impl Generator {
         };
         let operation = choices.swap_remove(self.rng.below(choices.len() as u64) as usize);
 
-        let mut operations = self.prerequisites(&operation, model);
+        // Without its prerequisites, an operation names something that is missing, and that may be created later.
+        let mut operations = match self.chance(6) {
+            true => Vec::new(),
+            false => self.prerequisites(&operation, model),
+        };
         operations.push(operation);
         operations
     }
@@ -208,6 +223,7 @@ impl Generator {
                 IssueToken(user, secret),
                 Grant(user, Role::Administrator),
                 Grant(user, Role::TemporaryAdministrator),
+                Appoint(user),
             ],
             Phase::Restrict => vec![
                 SetPassword(user, secret),
@@ -222,6 +238,8 @@ impl Generator {
                 DeleteUser(user),
                 Unlock(user),
                 Rename(new_name, user),
+                Appoint(user),
+                Join(user, self.group()),
             ],
         }
     }
@@ -281,6 +299,13 @@ impl Generator {
         let room = self.rng.pick(&ROOMS);
         let party = self.party();
 
+        let fields = RoomFields {
+            is_members_only: self.rng.pick(&[None, None, Some(true), Some(false)]),
+            member: self.chance(3).then(|| self.party()),
+            outcast: self.chance(3).then(|| self.party()),
+        };
+        let write = WriteRoom(room, self.rng.pick(&[Method::Put, Method::Post]), fields);
+
         match phase {
             Phase::Grant => vec![
                 Affiliate("board", party, Rank::Member),
@@ -292,11 +317,14 @@ impl Generator {
                 Affiliate("lobby", party, Rank::Outcast),
                 Disaffiliate("board", party, Rank::Member),
                 SetMembersOnly(room, true),
+                write,
             ],
             Phase::Delete if self.chance(2) => vec![DeleteRoom(room)],
             Phase::Delete if self.uses_directory() => self.directory(phase),
             Phase::Delete => self.groups(phase),
             _ => vec![
+                write.clone(),
+                write,
                 CreateRoom(room, true),
                 SetMembersOnly(room, false),
                 Disaffiliate(room, party, Rank::Outcast),
@@ -385,10 +413,11 @@ impl Generator {
         use Operation::*;
         let (user, other) = self.pair();
         let contract = SendContract(user, other, self.secret());
+        let announcement = Announce(self.secret());
 
         match phase {
-            Phase::Grant => vec![Record(true), SetRetention("2555"), contract],
-            Phase::Restrict => vec![contract, WaitDays(8), WaitDays(400)],
+            Phase::Grant => vec![Record(true), SetRetention("2555"), contract, announcement],
+            Phase::Restrict => vec![contract, announcement, WaitDays(8), WaitDays(400)],
             Phase::Delete => vec![
                 SetRetention("7"),
                 SetRetention(""),

@@ -1,9 +1,10 @@
-//! The access invariant: access widens only through an explicit grant, and no recorded message or retained
-//! attachment is lost unless somebody has confirmed that.
+//! The access invariant: access widens only through an explicit grant, and no room, message or attachment is
+//! lost unless a request has named that. Both also hold for requests with mistakes.
 //!
 //! ```text
 //! operation   the administrative operations, and the endpoint of each
 //! generator   draws sequences of them
+//! slips       leaves out or misspells their fields and names
 //! site        executes them on a node with a directory and a webhook receiver
 //! observer    finds out what everybody can do, through the real entry points
 //! agreement   checks that explanations and affiliation lists say what was observed
@@ -24,6 +25,7 @@ mod model;
 mod observer;
 mod operation;
 mod site;
+mod slips;
 
 use cluster_tests::SeededRng;
 

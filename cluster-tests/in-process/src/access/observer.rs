@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::agreement::Visits;
 use super::operation::{Name, Secret};
@@ -35,6 +35,7 @@ pub(super) enum Fact {
     /// The first user gets the presence of the second.
     Sees(Name, String),
     WebhookReceives(&'static str),
+    HasRoom(String),
     HasMessage(String),
     HasAttachment(String),
 }
@@ -48,6 +49,9 @@ impl Site {
         let visits = self.chat(&clients, &mut facts);
         let disagreements = self.disagreements(&visits, &facts);
         clients.values().for_each(|client| client.close());
+
+        // A room that is no longer persistent has ended with its last occupant.
+        facts.extend(self.rooms().items().iter().map(|room| Fact::HasRoom(room.str().into())));
 
         self.call_api(&mut facts);
         self.connect_components(&mut facts);
@@ -68,14 +72,13 @@ impl Site {
         clients
     }
 
+    fn rooms(&self) -> Value {
+        let api = self.node.openfire().query("type", "all");
+        api.get("/chatrooms").ok()["chatRooms"].each("roomName")
+    }
+
     fn chat(&self, clients: &BTreeMap<Name, User>, facts: &mut BTreeSet<Fact>) -> Visits {
-        let rooms = self
-            .node
-            .openfire()
-            .query("type", "all")
-            .get("/chatrooms")
-            .ok();
-        let rooms = rooms["chatRooms"].each("roomName");
+        let rooms = self.rooms();
         let text = self.node.unique("hello ");
 
         let mut received = BTreeMap::<Name, Vec<Element>>::new();

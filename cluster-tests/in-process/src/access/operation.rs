@@ -1,5 +1,7 @@
 //! The administrative operations. They name what they act on, so a sequence stays valid when a step is removed.
 
+use super::slips::Slip;
+
 /// The name of an account, a group, a room or an API key.
 pub(super) type Name = &'static str;
 /// Stands for a password, a token or another secret. No two operations of a sequence create the same one.
@@ -9,6 +11,7 @@ pub(super) type Scopes = &'static [&'static str];
 pub(super) const LOCAL_USERS: [Name; 3] = ["ann.lee", "bob.roe", "cem.kaya"];
 pub(super) const DIRECTORY_USERS: [Name; 2] = ["rae", "tim"];
 pub(super) const GROUPS: [Name; 2] = ["Sales", "Staff"];
+pub(super) const ROOMS: [Name; 2] = ["board", "lobby"];
 pub(super) const DELEGATED_SCOPES: Scopes = &["users:read", "groups:read", "keys:write"];
 /// For how many days a temporary role is granted.
 pub(super) const TEMPORARY_DAYS: u32 = 2;
@@ -55,6 +58,22 @@ pub(super) enum Action {
     Deny,
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Method {
+    Post,
+    Put,
+}
+
+/// What a write of an existing room names, besides a new description.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct RoomFields {
+    pub is_members_only: Option<bool>,
+    /// The only entry of its list.
+    pub member: Option<Party>,
+    /// The only entry of its list.
+    pub outcast: Option<Party>,
+}
+
 /// A change in the directory. A sync follows each.
 #[derive(Clone, Debug)]
 pub(super) enum DirectoryChange {
@@ -87,6 +106,8 @@ pub(super) enum Operation {
     Erase(Name),
     DeleteUser(Name),
     Grant(Name, Role),
+    /// Appends the user to the property that lists the administrators.
+    Appoint(Name),
     Revoke(Name),
     IssueToken(Name, Secret),
     RevokeTokens(Name),
@@ -108,6 +129,7 @@ pub(super) enum Operation {
     /// With whether it is members-only.
     CreateRoom(Name, bool),
     SetMembersOnly(Name, bool),
+    WriteRoom(Name, Method, RoomFields),
     Affiliate(Name, Party, Rank),
     Disaffiliate(Name, Party, Rank),
     /// Lifts the ban of a deleted group from a room.
@@ -146,6 +168,8 @@ pub(super) enum Operation {
     ConfirmRetention,
     /// Sends a message with an attachment, which are named after the number.
     SendContract(Name, Name, u32),
+    /// Sends a message to `lobby`, which is named after the number.
+    Announce(u32),
 
     Directory(DirectoryChange),
     Import,
@@ -158,9 +182,19 @@ pub(super) enum Operation {
     Patch(Box<Operation>),
     /// The same change as an item of a manifest.
     Manifest(Box<Operation>),
+    /// The same request with a mistake.
+    Careless(Slip, Box<Operation>),
 }
 
 impl Operation {
+    /// What it changes, whichever way its request is written.
+    pub(super) fn change(&self) -> &Self {
+        match self {
+            Self::Patch(inner) | Self::Manifest(inner) | Self::Careless(_, inner) => inner.change(),
+            _ => self,
+        }
+    }
+
     /// The endpoint that can make its change with a merge patch.
     pub(super) fn patch_endpoint(&self) -> Option<&'static str> {
         use Operation::*;
@@ -215,8 +249,8 @@ impl Operation {
             Leave(..) => "DELETE /users/{username}/groups/{groupName}",
             DeleteGroup(_) => "DELETE /groups/{groupName}",
 
-            CreateRoom(..) => "POST /chatrooms",
-            SetMembersOnly(..) => "PUT /chatrooms/{roomName}",
+            CreateRoom(..) | WriteRoom(_, Method::Post, _) => "POST /chatrooms",
+            SetMembersOnly(..) | WriteRoom(_, Method::Put, _) => "PUT /chatrooms/{roomName}",
             Affiliate(_, Party::Group(_), _) => {
                 "POST /chatrooms/{roomName}/{affiliation}/group/{groupname}"
             }
@@ -247,16 +281,17 @@ impl Operation {
             SetComponentSecret(_) => "PUT /hearth/v1/components/{component}",
             DeleteComponent => "DELETE /hearth/v1/components/{component}",
 
-            GiveRole(..) | Record(_) | SetRetention(_) => "POST /system/properties",
+            Appoint(_) | GiveRole(..) | Record(_) | SetRetention(_) => "POST /system/properties",
             DeleteRetention => "DELETE /system/properties/{propertyKey}",
             ConfirmRetention => "POST /hearth/v1/cluster/retention/confirmation",
-            SendContract(..) => "POST /hearth/v1/messages",
+            SendContract(..) | Announce(_) => "POST /hearth/v1/messages",
 
             Directory(_) => "POST /hearth/v1/directory/renewal",
             Import => "POST /hearth/v1/import",
             Undelete(_) => "POST /hearth/v1/undelete",
             Patch(change) => return change.patch_endpoint(),
             Manifest(_) => "POST /hearth/v1/manifest",
+            Careless(_, meant) => return meant.endpoint(),
             Block(..) | AffiliateWithNode(..) | Backup | WaitDays(_) => return None,
         })
     }

@@ -15,8 +15,9 @@ use serde_json::{Value, json};
 use super::model::Model;
 use super::operation::{
     Action, DELEGATED_SCOPES, DIRECTORY_USERS, DirectoryChange, GROUPS, GroupRole, Name, Operation,
-    Party, Rank, Role, Secret, TEMPORARY_DAYS,
+    Party, ROOMS, Rank, Role, RoomFields, Secret, TEMPORARY_DAYS,
 };
+use super::slips::Slip;
 use crate::chat::Receiver;
 use crate::harness::directory::{Condition, Directory, Entries};
 use crate::harness::user::{PUBSUB, pubsub};
@@ -26,6 +27,7 @@ use crate::undelete::Backup;
 
 pub(super) const COMPONENT: &str = "gateway";
 pub(super) const NODE: &str = "deals";
+const ADMINISTRATORS: &str = "admin.authorizedJIDs";
 const MAX_AGE: &str = "conversation.maxAge";
 /// The directory entries of users whom no operation names.
 const OTHER_ENTRIES: std::ops::Range<usize> = 10..18;
@@ -65,6 +67,8 @@ pub(super) struct Site {
     pub component_secrets: BTreeSet<Secret>,
     pub webhook: Option<String>,
     pub has_contracts: bool,
+    /// The mistake in the request that is being sent.
+    slip: Option<Slip>,
     clock: Clock,
 }
 
@@ -87,6 +91,7 @@ impl Site {
             component_secrets: BTreeSet::new(),
             webhook: None,
             has_contracts: false,
+            slip: None,
             clock,
         };
         site.create_pubsub_node();
@@ -98,6 +103,7 @@ impl Site {
         self.clock.advance(STEP_TIME);
 
         match operation {
+            Operation::Careless(slip, meant) => return self.execute_with(*slip, meant, model),
             Operation::Directory(change) => return self.change_directory(operation, change),
             Operation::Undelete(name) => return self.undelete(*name),
             Operation::AddRule(action, from, to) => {
@@ -119,6 +125,18 @@ impl Site {
             _ => self.change_accounts(operation, model)?,
         }
         Some(Outcome::Done)
+    }
+
+    fn execute_with(&mut self, slip: Slip, meant: &Operation, model: &Model) -> Option<Outcome> {
+        // A request for a missing group would create it with this spelling, which the model does not follow.
+        if let (Slip::LowercaseGroup, Operation::Join(_, group)) = (slip, meant.change()) {
+            model.has_group(group).then_some(())?;
+        }
+
+        self.slip = Some(slip);
+        let outcome = self.execute(meant, model);
+        self.slip = None;
+        outcome
     }
 
     fn patch(&mut self, operation: &Operation, change: &Operation, model: &Model) -> Option<()> {
@@ -193,6 +211,15 @@ impl Site {
             Lock(name) | Unlock(name) | Erase(name) | DeleteUser(name) | Revoke(name)
             | RevokeTokens(name) => send(&[name], Value::Null)?,
             Grant(name, role) => send(&[name], rights(role))?,
+            Appoint(name) => {
+                let path = format!("/system/properties/{ADMINISTRATORS}");
+                let listed = self.node.openfire().get(&path).ok();
+                let value = format!("{},{}", listed["value"].str(), jid(name));
+
+                // An entry of the directory gets its account later, with the role.
+                (model.has_user(name) || self.directory.is_none()).then_some(())?;
+                send(&[], json!({"key": ADMINISTRATORS, "value": value}))?
+            }
             IssueToken(name, secret) => {
                 let request = json!({"seconds": 86_400, "name": "phone"});
                 let issued = self.send(operation, &[name], request)?;
@@ -202,16 +229,18 @@ impl Site {
 
             Befriend(one, other) | Unsubscribe(one, other) | Unfriend(one, other) => {
                 model.password(one).and(model.password(other))?;
-                for (owner, contact) in [(one, other), (other, one)] {
+                let sides = [(one, other), (other, one)].map(|(owner, contact)| {
                     let item = |kind| json!({"jid": jid(contact), "subscriptionType": kind});
                     let body = match operation {
                         Befriend(..) => item(3),
                         Unsubscribe(..) => item(0),
                         _ => Value::Null,
                     };
-                    // One side can lack the contact, or have it already.
-                    send(&[owner, &jid(contact)], body);
-                }
+                    send(&[owner, &jid(contact)], body)
+                });
+
+                // One side can lack the contact, or have it already.
+                sides[0].or(sides[1])?;
             }
             Block(owner, other) => {
                 let client = self
@@ -245,13 +274,10 @@ impl Site {
                 let group = json!({"name": name, "shared": is_shared, "displayName": name});
                 send(&[name], group)
             }
-            Join(user, group) | Leave(user, group) => {
-                model.has_user(user).then_some(())?;
-                send(&[user, group], Value::Null)
-            }
+            Join(user, group) | Leave(user, group) => send(&[user, group], Value::Null),
             DeleteGroup(name) | DeleteRoom(name) => send(&[name], Value::Null),
             GiveRole(group, role) => {
-                model.has_group(group).then_some(())?;
+                (model.has_group(group) || self.directory.is_none()).then_some(())?;
                 send(&[], role_property(group, role))
             }
 
@@ -266,6 +292,10 @@ impl Site {
             SetMembersOnly(name, is_on) => {
                 let room = accepted(&self.node.openfire().get(&format!("/chatrooms/{name}")))?;
                 send(&[name], room.with(json!({"membersOnly": is_on})))
+            }
+            WriteRoom(name, _, fields) => {
+                accepted(&self.node.openfire().get(&format!("/chatrooms/{name}")))?;
+                send(&[name], room_body(name, fields, model)?)
             }
             Affiliate(room, party, rank) | Disaffiliate(room, party, rank) => {
                 let list = if rank == Rank::Member {
@@ -378,6 +408,12 @@ impl Site {
                 self.has_contracts = true;
                 Some(())
             }
+            Operation::Announce(number) => {
+                let to = format!("lobby@conference.{DOMAIN}");
+                send(&[], json!({"to": to, "body": format!("contract-{number}")}))?;
+                self.has_contracts = true;
+                Some(())
+            }
             _ => panic!("nothing executes {operation:?}"),
         }
     }
@@ -436,7 +472,7 @@ impl Site {
     fn undelete(&self, name: Option<Name>) -> Option<Outcome> {
         let selection = name.map_or(Selection::Missing, |name| {
             let is_group = GROUPS.contains(&name);
-            let is_room = ["board", "lobby"].contains(&name);
+            let is_room = ROOMS.contains(&name);
             let only = |is_it: bool| Vec::from_iter(is_it.then(|| name.to_owned()));
             Selection::Named {
                 users: only(!is_group && !is_room),
@@ -513,6 +549,10 @@ impl Site {
                 false => segment,
             });
         let path = Vec::from_iter(segments).join("/");
+        let (path, body) = match self.slip {
+            Some(slip) => (slip.in_text(&path), slip.in_body(&body)),
+            None => (path, body),
+        };
 
         let (mut api, path) = match path.strip_prefix("/hearth/v1") {
             Some(rest) => (self.node.api(), rest),
@@ -590,6 +630,24 @@ fn dump() -> Vec<Value> {
         json!({"group": {"name": "Sales", "shared": false, "admins": [], "members": ["ann.lee"]}}),
         board,
     ]
+}
+
+/// `None` if it would list a user without an account, which keeps the entry for whoever gets that name.
+fn room_body(name: Name, fields: RoomFields, model: &Model) -> Option<Value> {
+    let mut body = json!({"roomName": name, "description": "Another description"});
+    if let Some(is_on) = fields.is_members_only {
+        body["membersOnly"] = is_on.into();
+    }
+
+    for (list, party) in [("member", fields.member), ("outcast", fields.outcast)] {
+        match party {
+            Some(Party::User(user)) if !model.has_user(user) => return None,
+            Some(Party::User(user)) => body[format!("{list}s")] = json!([jid(user)]),
+            Some(Party::Group(group)) => body[format!("{list}Groups")] = json!([group]),
+            _ => {}
+        }
+    }
+    Some(body)
 }
 
 fn notation(party: Party) -> String {

@@ -15,7 +15,7 @@ use self::record::Record;
 use super::observer::Fact;
 use super::operation::{
     Action, DELEGATED_SCOPES, DIRECTORY_USERS, DirectoryChange, GROUPS, GroupRole, Name, Operation,
-    Party, Rank, Role, Secret, TEMPORARY_DAYS,
+    Party, ROOMS, Rank, Role, RoomFields, Secret, TEMPORARY_DAYS,
 };
 use super::site::{Outcome, password};
 use crate::harness::directory::{Condition, Entries};
@@ -111,7 +111,11 @@ impl Model {
         let gains = facts.iter().filter(|fact| self.permits(fact) != Some(true));
         let gains = gains.map(|fact| format!("nothing grants {fact:?}"));
 
-        let losses = self.record.required().filter(|fact| !facts.contains(fact));
+        let rooms = ROOMS.into_iter().filter(|room| self.find(room).is_some());
+        let rooms = rooms.map(|room| Fact::HasRoom(room.into()));
+        let required = rooms.chain(self.record.required());
+
+        let losses = required.filter(|fact| !facts.contains(fact));
         let losses = losses.map(|fact| format!("nobody confirmed the loss of {fact:?}"));
         gains.chain(losses).collect()
     }
@@ -145,7 +149,7 @@ impl Model {
             }
             Fact::Reaches(from, to) => self.may_reach(self.find(from)?, self.find(to)?),
             Fact::Sees(viewer, user) => self.may_see(self.find(viewer)?, self.find(user)?),
-            Fact::HasMessage(_) | Fact::HasAttachment(_) => true,
+            Fact::HasRoom(_) | Fact::HasMessage(_) | Fact::HasAttachment(_) => true,
         })
     }
 
@@ -251,9 +255,15 @@ impl Model {
 /// What each operation grants and takes away.
 impl Model {
     pub(super) fn apply(&mut self, operation: &Operation, outcome: &Outcome) {
-        if let Operation::Patch(change) | Operation::Manifest(change) = operation {
-            return self.apply(change, outcome);
-        }
+        let operation = match (operation, operation.change()) {
+            (Operation::Careless(slip, _), change) if slip.is_omission() => match *change {
+                // Openfire's `PUT` overwrites the members of a group.
+                Operation::SetMembers(group, _) => &Operation::SetMembers(group, Vec::new()),
+                _ => return self.cache_passwords(),
+            },
+            (_, Operation::Appoint(user)) => &Operation::Grant(user, Role::Administrator),
+            (_, change) => change,
+        };
 
         // Keys and the record need to know who had a name before a deletion.
         self.change_keys(operation);
@@ -273,8 +283,11 @@ impl Model {
                 self.change_rooms(operation);
             }
         }
+        self.cache_passwords();
+    }
 
-        // The observer now tries every password.
+    /// The observer tries every password after each step.
+    fn cache_passwords(&mut self) {
         for user in Vec::from_iter(self.live()) {
             if let Some(entry) = self.items[user].entry
                 && self.directory.condition == Condition::Up
@@ -456,8 +469,9 @@ impl Model {
             CreateRoom(name, is_members_only) => {
                 let room = self.find(name).unwrap_or_else(|| self.create(name));
                 self.items[room].is_members_only = is_members_only;
-                self.links.retain(|(_, own, _)| *own != room);
+                self.forget_members(room);
             }
+            WriteRoom(name, _, fields) => self.write_room(self.find(name)?, fields),
             SetMembersOnly(name, is_on) => self.item(name)?.is_members_only = is_on,
             DeleteRoom(name) => self.item(name)?.is_deleted = true,
 
@@ -482,6 +496,35 @@ impl Model {
             _ => {}
         }
         Some(())
+    }
+
+    fn write_room(&mut self, room: Id, fields: RoomFields) {
+        if let Some(is_on) = fields.is_members_only {
+            self.items[room].is_members_only = is_on;
+        }
+        if fields.member.or(fields.outcast).is_some() {
+            self.forget_members(room);
+        }
+
+        // Users and groups have a ban list each, and only the one in the request is replaced.
+        if let Some(outcast) = fields.outcast {
+            let is_group = |id: Id| GROUPS.contains(&self.items[id].name);
+            let lists_groups = matches!(outcast, Party::Group(_));
+            self.links.retain(|(link, own, holder)| {
+                (*link, *own) != (Link::Banned, room) || is_group(*holder) != lists_groups
+            });
+        }
+
+        for (party, rank) in [(fields.member, Rank::Member), (fields.outcast, Rank::Outcast)] {
+            if let Some(holder) = party.and_then(|party| self.party(party)) {
+                self.affiliate(room, holder, Some(rank));
+            }
+        }
+    }
+
+    fn forget_members(&mut self, room: Id) {
+        self.links
+            .retain(|(link, own, _)| (*link, *own) != (Link::Admitted, room));
     }
 
     fn affiliate(&mut self, place: Id, holder: Id, rank: Option<Rank>) {

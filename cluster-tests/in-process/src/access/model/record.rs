@@ -4,8 +4,6 @@ use super::{Id, Model};
 use crate::access::observer::Fact;
 use crate::access::operation::Operation;
 
-/// For how long messages and files are kept by default.
-const DEFAULT_DAYS: u32 = 365;
 /// After how many days a shorter retention applies without a confirmation.
 const DELAY_DAYS: u32 = 7;
 
@@ -21,8 +19,8 @@ pub(super) struct Record {
 struct Contract {
     name: String,
     day: u32,
-    sender: Id,
-    recipient: Id,
+    /// The sender and the recipient, or the room.
+    parties: Vec<Id>,
     is_recorded: bool,
     needs_message: bool,
     needs_attachment: bool,
@@ -42,7 +40,7 @@ impl Record {
     }
 
     fn requested_days(&self) -> u32 {
-        self.max_age.unwrap_or(DEFAULT_DAYS)
+        self.max_age.unwrap_or(u32::MAX)
     }
 
     fn days(&self) -> u32 {
@@ -54,8 +52,7 @@ impl Record {
         let (in_force, requested) = (self.days(), self.requested_days());
         self.max_age = max_age;
 
-        let has_record = self.contracts.iter().any(|one| one.needs_message);
-        if self.requested_days() >= in_force || !has_record {
+        if self.requested_days() >= in_force {
             self.held = None;
         } else if self.requested_days() < requested {
             self.held = Some((in_force, today + DELAY_DAYS));
@@ -66,15 +63,7 @@ impl Record {
         self.held.take_if(|(_, until)| *until <= today);
 
         let days = self.days();
-        for one in &mut self.contracts {
-            let file_days = if one.is_recorded {
-                days.max(DEFAULT_DAYS)
-            } else {
-                DEFAULT_DAYS
-            };
-            one.needs_message &= today - one.day < days;
-            one.needs_attachment &= today - one.day < file_days;
-        }
+        self.contracts.retain(|one| today - one.day < days);
     }
 }
 
@@ -90,22 +79,29 @@ impl Model {
             Operation::SendContract(from, to, number) => self.record.contracts.push(Contract {
                 name: format!("contract-{number}"),
                 day: self.today,
-                sender: self.find(from)?,
-                recipient: self.find(to)?,
+                parties: vec![self.find(from)?, self.find(to)?],
                 is_recorded: self.record.is_on,
-                needs_message: self.record.is_on,
+                needs_message: true,
                 needs_attachment: true,
             }),
-            Operation::DeleteUser(name) if self.record.max_age.is_none() => {
-                let user = self.find(name)?;
+            Operation::Announce(number) => self.record.contracts.push(Contract {
+                name: format!("contract-{number}"),
+                day: self.today,
+                parties: vec![self.find("lobby")?],
+                is_recorded: self.record.is_on,
+                needs_message: true,
+                needs_attachment: false,
+            }),
+            Operation::DeleteUser(name) | Operation::DeleteRoom(name) => {
+                let party = self.find(name)?;
                 for one in &mut self.record.contracts {
-                    one.needs_attachment &= one.is_recorded || one.sender != user;
+                    one.needs_message &= one.is_recorded || !one.parties.contains(&party);
                 }
             }
             Operation::Erase(name) => {
                 let user = self.find(name)?;
                 let contracts = &mut self.record.contracts;
-                contracts.retain(|one| ![one.sender, one.recipient].contains(&user));
+                contracts.retain(|one| !one.parties.contains(&user));
             }
             _ => {}
         }
