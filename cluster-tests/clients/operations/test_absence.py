@@ -11,6 +11,7 @@ from harness.cli import run_cli
 from harness.cluster import leader, start_cluster
 from harness.console import Visitor, text
 from harness.faults.panics import Failpoints
+from harness.formats import NEWEST_FORMAT, RELEASED_FORMAT
 from harness.health import absence, finding, node_name, overview
 from harness.node import Node
 from harness.ports import free_address
@@ -22,7 +23,7 @@ from harness.waiting import eventually
 @pytest.fixture(scope="module")
 def nodes():
     """The last node holds back the store format, like the last old node of an upgrade."""
-    nodes = start_cluster(config=lambda index: "[cluster]\nformat = 6\n" if index == 2 else "")
+    nodes = start_cluster(config=lambda index: f"[cluster]\nformat = {RELEASED_FORMAT}\n" if index == 2 else "")
     yield nodes
     for node in nodes:
         node.kill()
@@ -79,7 +80,7 @@ def test_a_killed_node_has_a_reason_a_time_and_advice_that_names_it(nodes, tmp_p
         reader = others[0].api("POST", "/keys", own=True, json={"name": "reader", "scopes": ["cluster:read"], "expires": None}).json()["key"]
         scripted = run_cli(others[0], "cluster", "remove", name, environment={"HEARTH_API_SECRET": reader}).stderr
         for shown in (status, prompt.screen, scripted, text(visitor.get(f"node?id={member}&do=remove"))):
-            assert "switches the cluster to store format 7 for good" in shown
+            assert f"switches the cluster to store format {NEWEST_FORMAT} for good" in shown
 
 
 def test_a_panic_and_a_failed_start_leave_their_errors(nodes):

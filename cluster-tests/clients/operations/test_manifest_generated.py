@@ -12,7 +12,6 @@ import re
 import pytest
 
 from harness.cli import run_cli
-from harness.formats import RELEASED_FORMAT
 from harness.node import Node
 from harness.seeds import SEED
 from harness.xmpp.muc import MUC, SERVICE
@@ -128,7 +127,7 @@ def enter_all(clients, state):
 
 @pytest.mark.parametrize(
     ("config", "rounds"),
-    [pytest.param("", 20, marks=pytest.mark.smoke), (f"[cluster]\nformat = {RELEASED_FORMAT}\n", 8), pytest.param("", 400, marks=pytest.mark.slow)],
+    [pytest.param("", 20, marks=pytest.mark.smoke), ("[cluster]\nformat = 6\n", 8), pytest.param("", 400, marks=pytest.mark.slow)],
     ids=["atomic", "split", "long"],
 )
 def test_the_diff_is_what_a_run_changes(cleanup, config, rounds):

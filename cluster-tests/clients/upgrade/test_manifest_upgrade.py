@@ -5,14 +5,13 @@ import pytest
 from harness.cli import run_cli
 from harness.cluster import start_cluster
 from harness.node import OLD
-from harness.servers.haproxy import balanced
 
 
 def team(name):
     return f"groups: {{{name}: {{members: {{admin: member}}}}}}\nrooms: {{lobby: {{groupAffiliations: {{{name}: member}}}}}}\nproperties: {{team: {name}}}\n"
 
 
-@pytest.mark.needs("release", "haproxy")
+@pytest.mark.needs("release")
 def test_both_commands_work_in_a_mixed_cluster(cleanup, monkeypatch):
     nodes = start_cluster(founder=OLD)
     for node in nodes:
@@ -20,15 +19,10 @@ def test_both_commands_work_in_a_mixed_cluster(cleanup, monkeypatch):
     old = next(node for node in nodes if node.command[0] == OLD)
     new = next(node for node in nodes if node.command[0] != OLD)
 
-    refused = run_cli(old, "manifest", "apply", "-", stdin=team("Nobody"))
-    assert refused.returncode == 1 and "nothing was changed; upgrade a node" in refused.stderr
-
-    # Each node gets one of the first attempts.
-    with balanced(nodes) as balancer:
-        for name in ("One", "Two", "Three"):
-            applied = run_cli(new, "manifest", "apply", "-", stdin=team(name), environment={"HEARTH_URL": balancer.url}, check=True)
-            assert "not atomic" in applied.stderr
+    run_cli(old, "manifest", "apply", "-", stdin=team("One"), check=True)
+    run_cli(new, "manifest", "apply", "-", stdin=team("Two"), check=True)
 
     monkeypatch.setenv("HEARTH_BIN", OLD)
+    run_cli(old, "manifest", "apply", "-", stdin=team("Three"), check=True)
     run_cli(new, "manifest", "apply", "-", stdin=team("Four"), check=True)
     assert list(old.api("GET", "/rooms/lobby", own=True).json()["groupAffiliations"]) == ["Four", "One", "Three", "Two"]

@@ -172,7 +172,10 @@ fn a_carelessly_written_ban_holds_or_is_refused() {
 #[test]
 fn a_misspelt_field_counts_or_is_refused() {
     check(&[
-        careless(Slip::CapitalisedFields, Operation::SetPassword("ann.lee", 101)),
+        careless(
+            Slip::CapitalisedFields,
+            Operation::SetPassword("ann.lee", 101),
+        ),
         careless(Slip::MisspeltFields, Operation::SetPassword("bob.roe", 102)),
     ]);
 }

@@ -8,8 +8,8 @@ use cluster_tests::SeededRng;
 
 use super::model::Model;
 use super::operation::{
-    Action, DIRECTORY_USERS, DirectoryChange, GROUPS, GroupRole, LOCAL_USERS, Method, Name, Operation,
-    Party, ROOMS, Rank, Role, RoomFields, Scopes, Secret,
+    Action, DIRECTORY_USERS, DirectoryChange, GROUPS, GroupRole, LOCAL_USERS, Method, Name,
+    Operation, Party, ROOMS, Rank, Role, RoomFields, Scopes, Secret,
 };
 use super::slips::Slip;
 
@@ -120,7 +120,10 @@ impl Generator {
         if self.chance(2) {
             self.queued.push(operation.change().clone());
         }
-        Some(Operation::Careless(self.rng.pick(&slips), Box::new(operation)))
+        Some(Operation::Careless(
+            self.rng.pick(&slips),
+            Box::new(operation),
+        ))
     }
 
     fn draw(&mut self, usual: Phase, model: &Model) -> Vec<Operation> {

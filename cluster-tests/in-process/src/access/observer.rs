@@ -51,7 +51,12 @@ impl Site {
         clients.values().for_each(|client| client.close());
 
         // A room that is no longer persistent has ended with its last occupant.
-        facts.extend(self.rooms().items().iter().map(|room| Fact::HasRoom(room.str().into())));
+        facts.extend(
+            self.rooms()
+                .items()
+                .iter()
+                .map(|room| Fact::HasRoom(room.str().into())),
+        );
 
         self.call_api(&mut facts);
         self.connect_components(&mut facts);

@@ -32,7 +32,9 @@ impl Slip {
         use Operation::*;
 
         let change = operation.change();
-        let is_put = operation.endpoint().is_some_and(|endpoint| endpoint.starts_with("PUT"));
+        let is_put = operation
+            .endpoint()
+            .is_some_and(|endpoint| endpoint.starts_with("PUT"));
         let has_request = !matches!(change, Directory(_) | Import | Undelete(_));
         if !has_request || operation.endpoint().is_none() {
             return Vec::new();
@@ -79,9 +81,9 @@ impl Slip {
             Self::DottedUser => LOCAL_USERS
                 .iter()
                 .fold(text, |text, user| text.replace(&jid(user), user)),
-            Self::LowercaseGroup => GROUPS
-                .iter()
-                .fold(text, |text, group| text.replace(group, &group.to_lowercase())),
+            Self::LowercaseGroup => GROUPS.iter().fold(text, |text, group| {
+                text.replace(group, &group.to_lowercase())
+            }),
             Self::MisspeltGroup => GROUPS.iter().fold(text, |text, group| {
                 text.replace(group, &format!("{}z", &group[..group.len() - 1]))
             }),
@@ -96,7 +98,11 @@ impl Slip {
         };
 
         let fields = fields.into_iter();
-        Value::Object(fields.filter_map(|(key, value)| self.in_field(key, value)).collect())
+        Value::Object(
+            fields
+                .filter_map(|(key, value)| self.in_field(key, value))
+                .collect(),
+        )
     }
 
     fn in_field(self, mut key: String, value: Value) -> Option<(String, Value)> {

@@ -515,7 +515,10 @@ impl Model {
             });
         }
 
-        for (party, rank) in [(fields.member, Rank::Member), (fields.outcast, Rank::Outcast)] {
+        for (party, rank) in [
+            (fields.member, Rank::Member),
+            (fields.outcast, Rank::Outcast),
+        ] {
             if let Some(holder) = party.and_then(|party| self.party(party)) {
                 self.affiliate(room, holder, Some(rank));
             }
