@@ -1,9 +1,33 @@
-//! Group names are compared exactly, but some of Openfire's databases ignore case and accents.
+//! Finds the group that a name refers to.
+//!
+//! The state stores and compares names exactly. People do not, and neither do some of Openfire's databases, so a name that
+//! differs from a group's only in letter case or in surrounding spaces means that group. Several groups can still differ
+//! only in that way, if they come from an import, a directory or an older release. They are called twins.
 
 use std::collections::HashMap;
 
 use hearth_state::State;
 use unicode_normalization::UnicodeNormalization;
+
+use crate::Invalid;
+
+/// The stored name of the group that `typed` refers to, or `None` if there is no such group. An exact match wins.
+///
+/// # Errors
+/// The name matches several twins, and none of them exactly. A guess could grant or ban the wrong users.
+pub fn resolve(state: &State, typed: &str) -> Result<Option<String>, Invalid> {
+    if state.groups.contains(typed) {
+        return Ok(Some(typed.to_owned()));
+    }
+
+    match state.groups.spellings(typed).as_slice() {
+        [] => Ok(None),
+        [name] => Ok(Some(name.to_string())),
+        [one, other, ..] => Err(Invalid::Request(format!(
+            "the name {typed:?} matches both the groups {one:?} and {other:?}; write the name of one of them exactly"
+        ))),
+    }
+}
 
 /// The pairs of names that differ only in letter case.
 pub fn case_variants<'n>(

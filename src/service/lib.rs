@@ -16,7 +16,7 @@
 //! login_tokens                 login tokens and app passwords
 //! certificates                 the cluster's TLS certificate; reloading and expiry of those in use
 //! users, groups, rosters       accounts, groups and rosters
-//! group_names                  finds groups whose names differ only in case
+//! group_names                  finds the group that a name refers to
 //! privacy                      privacy lists and blocklists
 //! sessions                     client sessions and greetings
 //! messages, archive            sending and retracting messages; the archive (MAM)

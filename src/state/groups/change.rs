@@ -49,6 +49,7 @@ impl Groups {
 
         let mut output = self.put(&name, Group::default());
         self.by_name.remove(&name);
+        self.index.remove_name(&name);
         self.replace_audience(&name, None);
 
         if cx.rules().keeps_restrictions_of_lost_groups() {
@@ -216,6 +217,10 @@ impl Groups {
     /// Stores a group and updates the index.
     pub(super) fn set(&mut self, name: &Arc<str>, mut group: Group) -> MembershipDiff {
         group.digests = DigestCache::default();
+        if !self.contains(name) {
+            self.index.add_name(name);
+        }
+
         let empty = Arc::new(Group::default());
         let old = self.by_name.get(name).unwrap_or(&empty);
         let moved = self.index.update(name, old, &group);

@@ -135,6 +135,7 @@ impl Groups {
         let before = self.clone();
         self.set(&from, Group::default());
         self.by_name.remove(&from);
+        self.index.remove_name(&from);
         let members = self.set(&to, group).joined;
         self.replace_audience(&from, Some(&to));
 

@@ -19,6 +19,13 @@ pub(super) struct Index {
     public: OrdSet<Arc<str>>,
     /// Groups by display name.
     by_display_name: MultiMap<Arc<str>, Arc<str>>,
+    /// Groups by their [folded name](fold_name).
+    by_folded_name: MultiMap<Arc<str>, Arc<str>>,
+}
+
+/// A group's name without letter case and surrounding spaces. Groups with the same folded name are called twins.
+pub fn fold_name(name: &str) -> String {
+    name.trim().to_lowercase()
 }
 
 /// The users who joined and left a group, each sorted by JID.
@@ -49,6 +56,20 @@ impl Index {
         title: &'a Arc<str>,
     ) -> impl Iterator<Item = &'a Arc<str>> + 'a {
         self.by_display_name.get(title)
+    }
+
+    pub(super) fn spellings(&self, name: &str) -> Vec<Arc<str>> {
+        let folded = fold_name(name).into();
+        self.by_folded_name.get(&folded).cloned().collect()
+    }
+
+    pub(super) fn add_name(&mut self, name: &Arc<str>) {
+        self.by_folded_name
+            .insert(fold_name(name).into(), Arc::clone(name));
+    }
+
+    pub(super) fn remove_name(&mut self, name: &Arc<str>) {
+        self.by_folded_name.remove(&fold_name(name).into(), name);
     }
 
     /// Updates the indexes for a group that changes from `old` to `new`.

@@ -28,6 +28,7 @@ use hearth_base::formats::Since;
 use hearth_base::jid::BareJid;
 use imbl::OrdMap;
 use index::Index;
+pub use index::fold_name;
 pub use member_union::MergedJids;
 pub use patch::{MAX_SHARED_WITH, Patch};
 pub(crate) use presumed::memberships_unknown;
@@ -222,6 +223,11 @@ impl Groups {
 
     pub fn contains(&self, name: &str) -> bool {
         self.by_name.contains_key(name)
+    }
+
+    /// The sorted names of the groups that differ from `name` at most in letter case and surrounding spaces.
+    pub fn spellings(&self, name: &str) -> Vec<Arc<str>> {
+        self.index.spellings(name)
     }
 
     pub fn len(&self) -> usize {
