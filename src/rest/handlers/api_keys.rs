@@ -205,7 +205,7 @@ async fn patch(
 ///
 /// # Errors
 /// - `KeyNotFound`
-#[endpoint(DELETE "/hearth/v1/keys/{name}", KEYS, version(item), strict)]
+#[endpoint(DELETE "/hearth/v1/keys/{name}", KEYS, version(item))]
 async fn delete(
     call: &Call,
     Path(name): Path<KeyName>,
@@ -255,7 +255,7 @@ async fn rotate(
 ///
 /// # Errors
 /// - `KeyNotFound`
-#[endpoint(POST "/hearth/v1/keys/{name}/takeover", KEYS, version(item), strict)]
+#[endpoint(POST "/hearth/v1/keys/{name}/takeover", KEYS, version(item))]
 async fn take_over(call: &Call, Path(name): Path<KeyName>) -> Result<Done> {
     let taken = call
         .service

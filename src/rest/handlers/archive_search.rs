@@ -23,7 +23,7 @@ const DEFAULT_LIMIT: usize = 100;
 ///
 /// # Errors
 /// - `IllegalArgument`: a criterion is invalid, or the cursor has expired or belongs to another search.
-#[endpoint(POST "/hearth/v1/archive/search", ARCHIVE_SEARCH, no_dry_run, strict_names)]
+#[endpoint(POST "/hearth/v1/archive/search", ARCHIVE_SEARCH, no_dry_run)]
 async fn search(
     call: &Call,
     Json(body): Json<ArchiveSearchRequest>,
@@ -46,7 +46,7 @@ async fn search(
 ///
 /// # Errors
 /// - `IllegalArgument`: a criterion or the format is invalid.
-#[endpoint(POST "/hearth/v1/archive/export", ARCHIVE_SEARCH, no_dry_run, strict_names)]
+#[endpoint(POST "/hearth/v1/archive/export", ARCHIVE_SEARCH, no_dry_run)]
 async fn export(call: &Call, Json(body): Json<ArchiveExportRequest>) -> Result<Download> {
     let (service, caller) = (Arc::clone(&call.service), call.caller.clone());
     let may_read = move || service.auth.may_read_now(&caller);

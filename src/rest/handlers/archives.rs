@@ -93,7 +93,7 @@ impl QueryValue for Order {
 /// - `IllegalArgument`: a parameter is unknown or invalid, or `after` is not in this archive.
 /// - `UserNotFound`
 /// - `NotAllowed`: the account of the API key is locked out.
-#[endpoint(GET "/hearth/v1/users/{username}/messages", CHAT_ARCHIVE, strict_names)]
+#[endpoint(GET "/hearth/v1/users/{username}/messages", CHAT_ARCHIVE)]
 async fn of_user(
     call: &Call,
     Path(user): Path<LocalUser>,
@@ -113,7 +113,7 @@ async fn of_user(
 /// - `ServiceNotFound`
 /// - `RoomNotFound`
 /// - `NotAllowed`: the account of the API key is locked out.
-#[endpoint(GET "/hearth/v1/rooms/{roomName}/messages", CHAT_ARCHIVE, strict_names)]
+#[endpoint(GET "/hearth/v1/rooms/{roomName}/messages", CHAT_ARCHIVE)]
 async fn of_room(
     call: &Call,
     room: RoomPath,
@@ -202,7 +202,7 @@ async fn message(call: &Call, owner: Owner, id: &str) -> Result<EncodedJson<Chat
 /// # Errors
 /// - `UserNotFound`
 /// - `NotAllowed`: the user has more than 200,000 chats.
-#[endpoint(GET "/hearth/v1/users/{username}/conversations", CHAT_ARCHIVE, strict_names)]
+#[endpoint(GET "/hearth/v1/users/{username}/conversations", CHAT_ARCHIVE)]
 async fn conversations(
     call: &Call,
     Path(user): Path<LocalUser>,

@@ -41,7 +41,7 @@ async fn record(call: &Call) -> Result<Done> {
 ///
 /// Raises the health warning `backup` until the next backup is recorded. `hearth backup` calls this when it cannot
 /// store a complete backup.
-#[endpoint(POST "/hearth/v1/backup/failure", BACKUP, no_dry_run, strict)]
+#[endpoint(POST "/hearth/v1/backup/failure", BACKUP, no_dry_run)]
 async fn record_failure(call: &Call) -> Done {
     call.service.backup.record_failure();
     Done

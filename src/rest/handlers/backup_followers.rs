@@ -21,7 +21,7 @@ struct LogOptions {
 /// # Errors
 /// - `IllegalArgument`: `after` is not a position.
 /// - `Gone`: this node has purged the next entry, or the position is not from this cluster.
-#[endpoint(GET "/hearth/v1/backup/log", BACKUP, strict)]
+#[endpoint(GET "/hearth/v1/backup/log", BACKUP)]
 async fn log(call: &Call, Query(options): Query<LogOptions>) -> Result<Download> {
     let parse = |text: &str| {
         let (cluster, index) = text.split_once(':')?;
@@ -60,7 +60,7 @@ text_segment! {
 /// # Errors
 /// - `NotFound`: the text is not a hash.
 /// - `Gone`: the file is deleted.
-#[endpoint(GET "/hearth/v1/backup/files/{hash}", BACKUP, strict)]
+#[endpoint(GET "/hearth/v1/backup/files/{hash}", BACKUP)]
 async fn file(call: &Call, Path(ContentHash(text)): Path<ContentHash>) -> Result<Download> {
     let hash = text
         .parse()
@@ -74,7 +74,7 @@ async fn file(call: &Call, Path(ContentHash(text)): Path<ContentHash>) -> Result
 /// List the backup followers.
 ///
 /// Shows how much the cluster would lose with all its nodes.
-#[endpoint(GET "/hearth/v1/backup/followers", BACKUP_FOLLOWERS, key("id"), strict)]
+#[endpoint(GET "/hearth/v1/backup/followers", BACKUP_FOLLOWERS, key("id"))]
 async fn list(call: &Call) -> Result<JsonListing<BackupFollowers>> {
     let state = call.state().await?;
     let statuses = call.service.backup.followers(&state).await;
@@ -95,7 +95,7 @@ text_segment! {
 /// # Errors
 /// - `IllegalArgument`: the id, the target or the error is invalid, or the position is not in this cluster's log.
 /// - `NotAllowed`: there are 16 followers.
-#[endpoint(PUT "/hearth/v1/backup/followers/{follower}", BACKUP, no_version, no_dry_run, strict)]
+#[endpoint(PUT "/hearth/v1/backup/followers/{follower}", BACKUP, no_version, no_dry_run)]
 async fn report(
     call: &Call,
     Path(FollowerId(id)): Path<FollowerId>,
@@ -125,7 +125,7 @@ async fn report(
 ///
 /// # Errors
 /// - `NotFound`: no follower has this id.
-#[endpoint(DELETE "/hearth/v1/backup/followers/{follower}", BACKUP_FOLLOWERS, strict)]
+#[endpoint(DELETE "/hearth/v1/backup/followers/{follower}", BACKUP_FOLLOWERS)]
 async fn retire(call: &Call, Path(FollowerId(id)): Path<FollowerId>) -> Result<Done> {
     match call
         .service

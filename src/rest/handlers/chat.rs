@@ -180,7 +180,7 @@ async fn retract(call: &Call, owner: Owner, id: &str) -> Result<Done> {
 /// - `UserNotFound`
 /// - `ConversationNotFound`
 /// - `NotAllowed`: the user is locked out or over quota.
-#[endpoint(PUT "/hearth/v1/users/{username}/conversations/{with}/read", CHAT, no_dry_run, no_version, strict)]
+#[endpoint(PUT "/hearth/v1/users/{username}/conversations/{with}/read", CHAT, no_dry_run, no_version)]
 async fn mark_read(
     call: &Call,
     OptionalJson(marker): OptionalJson<ReadMarker>,
@@ -206,7 +206,7 @@ async fn mark_read(
 /// - `ServiceNotFound`
 /// - `RoomNotFound`
 /// - `MessageNotFound`: the path ends with a slash.
-#[endpoint(DELETE "/hearth/v1/rooms/{roomName}/messages", CHAT, no_dry_run, strict_names)]
+#[endpoint(DELETE "/hearth/v1/rooms/{roomName}/messages", CHAT, no_dry_run)]
 async fn clear_room(call: &Call, room: RoomPath) -> Result<Done> {
     // The caller meant to remove one message, but its id was empty.
     if call.path.ends_with('/') {

@@ -79,7 +79,7 @@ async fn transfer(
 ///
 /// The health check `redundancy` warns while the voters tolerate less than they once did. After you have made the
 /// cluster smaller on purpose, this makes its current tolerance the expected one.
-#[endpoint(POST "/hearth/v1/cluster/tolerance/acceptance", CLUSTERING, strict, no_dry_run)]
+#[endpoint(POST "/hearth/v1/cluster/tolerance/acceptance", CLUSTERING, no_dry_run)]
 async fn accept_tolerance(call: &Call) -> Result<Json<AcceptedTolerance>> {
     let tolerance = call.service.cluster.accept_tolerance(&call.caller).await?;
     Ok(Json(AcceptedTolerance {
@@ -124,7 +124,7 @@ async fn compact(
 /// The limits follow from `xmpp.archive_days` and `xmpp.archive_messages` in the configurations of all members. While
 /// there is a record (`conversation.recordAll`), a shorter retention is delayed for seven days, and `held` has the limits
 /// that apply meanwhile.
-#[endpoint(GET "/hearth/v1/cluster/retention", CLUSTERING, strict)]
+#[endpoint(GET "/hearth/v1/cluster/retention", CLUSTERING)]
 async fn retention(call: &Call) -> Result<Json<ArchiveRetention>> {
     Ok(retention_response(call.service.retention.status().await?))
 }
@@ -135,7 +135,7 @@ async fn retention(call: &Call) -> Result<Json<ArchiveRetention>> {
 /// `requestedMessages`. This **deletes the messages beyond the limits** within seconds. Only administrators can call it.
 /// Unless a retention is delayed, it returns 503 while a member is down, or while the cluster writes a store format
 /// before 5.
-#[endpoint(POST "/hearth/v1/cluster/retention/confirmation", CLUSTERING, strict)]
+#[endpoint(POST "/hearth/v1/cluster/retention/confirmation", CLUSTERING)]
 async fn confirm_retention(call: &Call) -> Result<Json<ArchiveRetention>> {
     let status = call.service.retention.confirm(&call.caller).await?;
     Ok(retention_response(status))
@@ -146,7 +146,7 @@ async fn confirm_retention(call: &Call) -> Result<Json<ArchiveRetention>> {
 /// After cluster time has jumped forward by more than a day, deletions by age are held for a day, and the health check
 /// `cluster_time` warns. This states that the current time is right, and so **deletes what is beyond its retention**
 /// within seconds. Only administrators can call it. Returns 503 while the cluster writes a store format before 7.
-#[endpoint(POST "/hearth/v1/cluster/time/confirmation", CLUSTERING, strict)]
+#[endpoint(POST "/hearth/v1/cluster/time/confirmation", CLUSTERING)]
 async fn confirm_time(call: &Call) -> Result<Json<ConfirmedTime>> {
     let time = call.service.cluster.confirm_time(&call.caller).await?;
     Ok(Json(ConfirmedTime {
@@ -160,7 +160,7 @@ async fn confirm_time(call: &Call) -> Result<Json<ConfirmedTime>> {
 /// an archive. One that is undelivered, in a discussion history or less than a day old is deleted once that no longer
 /// holds. A dry run only counts. Only administrators can call it. Returns 503 while the cluster writes a store format
 /// before 5.
-#[endpoint(POST "/hearth/v1/cluster/retention/discard", CLUSTERING, strict)]
+#[endpoint(POST "/hearth/v1/cluster/retention/discard", CLUSTERING)]
 async fn discard_unarchived(call: &Call) -> Result<Json<UnarchivedMessages>> {
     let (archive, extend) = (&call.service.archive, || call.deadline.extend());
     let messages = archive.discard_unarchived(&call.caller, extend).await?;

@@ -171,7 +171,7 @@ struct Parties {
 /// # Errors
 /// - `IllegalArgument`: a parameter is missing, unknown or invalid.
 /// - `UserNotFound`
-#[endpoint(GET "/hearth/v1/communication-rules/check", COMMUNICATION_RULES, strict_names)]
+#[endpoint(GET "/hearth/v1/communication-rules/check", COMMUNICATION_RULES)]
 async fn check(call: &Call, Query(parties): Query<Parties>) -> Result<Json<CommunicationCheck>> {
     let (Some(from), Some(to)) = (&parties.from, &parties.to) else {
         let message = "from and to are required, each a username or a JID";

@@ -29,7 +29,7 @@ struct Asked {
 /// # Errors
 /// - `IllegalArgument`: a parameter is unknown or invalid.
 /// - `UserNotFound`: the user or `to` has no account.
-#[endpoint(GET "/hearth/v1/users/{username}/explanation", USERS, strict_names)]
+#[endpoint(GET "/hearth/v1/users/{username}/explanation", USERS)]
 async fn get(
     call: &Call,
     Path(user): Path<LocalUser>,

@@ -78,7 +78,7 @@ impl Extract for Content {
 /// - `NotAllowed`: uploads are turned off, a quota is exhausted, or the user is locked out.
 /// - `LengthRequired`
 /// - `PayloadTooLarge`: the file is larger than the upload limit.
-#[endpoint(POST "/hearth/v1/files", CHAT, no_dry_run, strict_names)]
+#[endpoint(POST "/hearth/v1/files", CHAT, no_dry_run)]
 async fn upload(
     call: &Call,
     Query(NewFile { name, from }): Query<NewFile>,

@@ -43,7 +43,7 @@ struct Selection {
 /// - `IllegalArgument`, `The history covers at most 30 days`
 /// - `IllegalArgument`, `Give either a range or a start time, not both`
 /// - `ClusterNodeNotFound`
-#[endpoint(GET "/hearth/v1/cluster/history", CLUSTERING, strict_names)]
+#[endpoint(GET "/hearth/v1/cluster/history", CLUSTERING)]
 async fn get(
     call: &Call,
     ClusterQuery(query): ClusterQuery<Selection>,

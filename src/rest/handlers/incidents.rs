@@ -28,7 +28,7 @@ struct Selection {
 ///
 /// # Errors
 /// - `IllegalArgument`, `Give either a range or a start time, not both`
-#[endpoint(GET "/hearth/v1/cluster/incidents", CLUSTERING, key("id"), strict)]
+#[endpoint(GET "/hearth/v1/cluster/incidents", CLUSTERING, key("id"))]
 async fn list(
     call: &Call,
     ClusterQuery(query): ClusterQuery<Selection>,

@@ -16,7 +16,7 @@ struct ScrubOptions {
 ///
 /// Returns the progress within a second. Repeat the request with the `index` of the response until `finished` is true,
 /// and then **check `intact`**: damage that remains, or a node that is down, does not fail the request.
-#[endpoint(POST "/hearth/v1/cluster/scrub", CLUSTERING, no_dry_run, strict)]
+#[endpoint(POST "/hearth/v1/cluster/scrub", CLUSTERING, no_dry_run)]
 async fn scrub(
     call: &Call,
     ClusterQuery(options): ClusterQuery<ScrubOptions>,
@@ -44,7 +44,7 @@ async fn scrub(
 ///
 /// Lists the gaps that reads, backups and scrubs have found so far and that no node can fill, followed by the accepted
 /// ones. Returns 503 if a node is down.
-#[endpoint(GET "/hearth/v1/cluster/losses", CLUSTERING, strict)]
+#[endpoint(GET "/hearth/v1/cluster/losses", CLUSTERING)]
 async fn losses(call: &Call) -> Result<Json<Losses>> {
     Ok(list(call.service.cluster.losses().await?))
 }
@@ -53,7 +53,7 @@ async fn losses(call: &Call) -> Result<Json<Losses>> {
 ///
 /// Every node first tries to read the records again. From then on, reads and backups leave them out; this cannot be
 /// undone. The response lists what this request has accepted. Returns 503 if a node is down, or before store format 5.
-#[endpoint(POST "/hearth/v1/cluster/losses", CLUSTERING, no_dry_run, strict)]
+#[endpoint(POST "/hearth/v1/cluster/losses", CLUSTERING, no_dry_run)]
 async fn accept(call: &Call) -> Result<Json<Losses>> {
     let accepted = call.service.cluster.accept_losses(&call.caller).await?;
     Ok(list(accepted.into_iter().map(|damage| (damage, true))))

@@ -44,7 +44,7 @@ struct Confirmation {
 /// Returns the settings of all groups, chat services, persistent rooms, shared bookmarks, federation rules,
 /// communication rules or stored properties, from one state. An API key needs the scope that lists that kind elsewhere.
 /// The `ETag` of `rules` is valid for `PUT /communication-rules`.
-#[endpoint(GET "/hearth/v1/manifest/{kind}", MANIFEST, version(item), strict)]
+#[endpoint(GET "/hearth/v1/manifest/{kind}", MANIFEST, version(item))]
 async fn read(call: &Call, Path(kind): Path<Kind>) -> Result<StreamedJson<ManifestSection>> {
     check_scope(&call.caller, Some(kind.scope()), &call.path)?;
 
@@ -75,7 +75,7 @@ async fn read(call: &Call, Path(kind): Path<Kind>) -> Result<StreamedJson<Manife
 /// # Errors
 /// - `AdminLockout`: repeat the request with `confirmLockout=true` if that is intended.
 /// - `PreconditionFailed`: somebody created one of the items, or changed the rules, at the same time.
-#[endpoint(POST "/hearth/v1/manifest", MANIFEST, strict, large_body, item_errors)]
+#[endpoint(POST "/hearth/v1/manifest", MANIFEST, large_body, item_errors)]
 async fn apply(
     call: &Call,
     Query(pruning): Query<Pruning>,
@@ -100,7 +100,7 @@ async fn apply(
 /// ```json
 /// {"rooms": {"board": {"membersOnly": true, "password": {"env": "HEARTH_ROOM_BOARD"}}}}
 /// ```
-#[endpoint(POST "/hearth/v1/manifest/diff", MANIFEST, strict, large_body, item_errors, read_only)]
+#[endpoint(POST "/hearth/v1/manifest/diff", MANIFEST, large_body, item_errors, read_only)]
 async fn diff(
     call: &Call,
     Query(pruning): Query<Pruning>,

@@ -38,7 +38,7 @@ async fn list(call: &Call) -> Result<JsonListing<PermissionsList>> {
 }
 
 /// Read the name and the permissions of the caller.
-#[endpoint(GET "/hearth/v1/whoami", OWN_KEY, strict)]
+#[endpoint(GET "/hearth/v1/whoami", OWN_KEY)]
 async fn whoami(call: &Call) -> Result<Json<CallerIdentity>> {
     let permissions = call.caller.permissions();
     Ok(Json(CallerIdentity {

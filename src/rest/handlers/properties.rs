@@ -147,7 +147,7 @@ async fn delete(call: &Call, Path(Key(key)): Path<Key>) -> Result<Done> {
 /// Read the stored system properties.
 ///
 /// The response is a valid body for `PATCH`.
-#[endpoint(GET "/hearth/v1/properties", SYSTEM, strict)]
+#[endpoint(GET "/hearth/v1/properties", SYSTEM)]
 async fn get_stored(call: &Call) -> Result<Json<PropertyValues>> {
     let state = call.state().await?;
     let keys = state.properties.iter().map(|(key, _)| key);
@@ -165,7 +165,7 @@ async fn get_stored(call: &Call) -> Result<Json<PropertyValues>> {
 ///
 /// # Errors
 /// - `PropertyNotFound`: it is neither stored nor known.
-#[endpoint(GET "/hearth/v1/properties/{propertyKey}", SYSTEM, version(item), strict)]
+#[endpoint(GET "/hearth/v1/properties/{propertyKey}", SYSTEM, version(item))]
 async fn get_one(call: &Call, Path(Key(key)): Path<Key>) -> Result<Json<PropertyValue>> {
     let state = call.state().await?;
     let stored = state.properties.get(&key).is_some();
@@ -183,7 +183,7 @@ async fn get_one(call: &Call, Path(Key(key)): Path<Key>) -> Result<Json<Property
 ///
 /// # Errors
 /// - `PropertyNotFound`: nothing is stored under this key.
-#[endpoint(DELETE "/hearth/v1/properties/{propertyKey}", SYSTEM, version(item), strict)]
+#[endpoint(DELETE "/hearth/v1/properties/{propertyKey}", SYSTEM, version(item))]
 async fn delete_one(call: &Call, Path(Key(key)): Path<Key>) -> Result<Done> {
     if call.state().await?.properties.get(&key).is_none() {
         return Err(PropertyNotFound.about(key));

@@ -27,7 +27,7 @@ async fn of_user(call: &Call, Path(name): Path<Username>) -> Result<Listing<Sess
 /// List client sessions with the names of their nodes.
 ///
 /// Like Openfire's `GET /sessions`, but `node` is the name of the session's node, whichever node responds.
-#[endpoint(GET "/hearth/v1/sessions", SESSIONS, key("sessionId"), strict)]
+#[endpoint(GET "/hearth/v1/sessions", SESSIONS, key("sessionId"))]
 async fn list_named(call: &Call) -> Result<Listing<Sessions>> {
     all(call, node_name(call)).await
 }
@@ -35,7 +35,7 @@ async fn list_named(call: &Call) -> Result<Listing<Sessions>> {
 /// List the available sessions of a user with the names of their nodes.
 ///
 /// The list is empty for an unknown user.
-#[endpoint(GET "/hearth/v1/users/{username}/sessions", SESSIONS, key("sessionId"), strict)]
+#[endpoint(GET "/hearth/v1/users/{username}/sessions", SESSIONS, key("sessionId"))]
 async fn of_user_named(call: &Call, Path(name): Path<Username>) -> Result<Listing<Sessions>> {
     available(call, name, node_name(call)).await
 }

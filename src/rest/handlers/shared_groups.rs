@@ -114,7 +114,7 @@ async fn patch(
 /// # Errors
 /// - `GroupNotFound`
 /// - `NotAllowed`: the LDAP directory manages the group.
-#[endpoint(DELETE "/hearth/v1/groups/{groupName}", GROUPS, version(item), strict)]
+#[endpoint(DELETE "/hearth/v1/groups/{groupName}", GROUPS, version(item))]
 async fn delete(call: &Call, Path(name): Path<GroupName>) -> Result<Done> {
     call.service
         .groups

@@ -14,7 +14,7 @@ pub(super) fn active(call: &Call, state: &State) -> Vec<Silence> {
 /// List the silences.
 ///
 /// Expired silences are not listed. `GET /hearth/v1/cluster` has the same list, and needs no quorum.
-#[endpoint(GET "/hearth/v1/cluster/silences", CLUSTERING, key("id"), strict)]
+#[endpoint(GET "/hearth/v1/cluster/silences", CLUSTERING, key("id"))]
 async fn list(call: &Call) -> Result<JsonListing<Silences>> {
     let state = call.state().await?;
     let silences = active(call, &state);
@@ -34,7 +34,7 @@ async fn list(call: &Call) -> Result<JsonListing<Silences>> {
 /// - `IllegalArgument`: the check, node, period or comment is invalid, or the cluster does not write store format 5
 ///   yet.
 /// - `NotAllowed`: there are 100 silences.
-#[endpoint(POST "/hearth/v1/cluster/silences", CLUSTERING, strict)]
+#[endpoint(POST "/hearth/v1/cluster/silences", CLUSTERING)]
 async fn add(call: &Call, Json(body): Json<NewSilence>) -> Result<Created<Json<Silence>>> {
     let request = SilenceRequest {
         check: body.check.as_deref(),
@@ -58,7 +58,7 @@ text_segment! {
 ///
 /// # Errors
 /// - `NotFound`: no active silence has this id.
-#[endpoint(DELETE "/hearth/v1/cluster/silences/{silence}", CLUSTERING, strict)]
+#[endpoint(DELETE "/hearth/v1/cluster/silences/{silence}", CLUSTERING)]
 async fn end(call: &Call, Path(SilenceId(text)): Path<SilenceId>) -> Result<Done> {
     match text.parse() {
         Ok(id) if call.service.cluster.end_silence(&call.caller, id).await? => Ok(Done),

@@ -29,7 +29,7 @@ impl Extract for Records {
 ///
 /// # Errors
 /// - `IllegalArgument`: the backup is not from this cluster's history, or the audit log since the backup is incomplete.
-#[endpoint(POST "/hearth/v1/undelete", IMPORT, no_dry_run, strict)]
+#[endpoint(POST "/hearth/v1/undelete", IMPORT, no_dry_run)]
 async fn submit(call: &Call, Records(body): Records) -> Result<Json<UndeleteResult>> {
     let body = stream::iter(body).flatten().map_err(io::Error::other);
     let done = call.service.undelete.run(&call.caller, body.boxed_local());

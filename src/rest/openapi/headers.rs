@@ -3,10 +3,10 @@
 use serde_json::{Map, Value, json};
 
 use crate::error::ErrorKind;
-use crate::routes::{Access, Base, CONSISTENCY_PARAMETER, Endpoint, ResponseKind};
+use crate::routes::{Access, CONSISTENCY_PARAMETER, Endpoint, ResponseKind};
 
 /// The response headers, each with its JSON type and description.
-const RESPONSE_HEADERS: [(&str, &str, &str); 12] = [
+const RESPONSE_HEADERS: [(&str, &str, &str); 11] = [
     (
         "Content-Disposition",
         "string",
@@ -30,11 +30,6 @@ const RESPONSE_HEADERS: [(&str, &str, &str); 12] = [
         "The URL of the next page, as `<…>; rel=\"next\"`. The last page has none",
     ),
     ("Location", "string", "The URL of the job"),
-    (
-        "Preference-Applied",
-        "string",
-        "`handling=strict`, if the request asked for it",
-    ),
     (
         "RateLimit",
         "string",
@@ -129,10 +124,6 @@ pub(crate) fn parameters(endpoint: &Endpoint) -> Vec<Value> {
         let about = "Resumes an event stream after this position. It takes precedence over `after`";
         all.push(parameter("Last-Event-ID", about, false));
     }
-    if endpoint.base == Base::Hearth {
-        let about = "With `handling=strict`, unknown parameters, values and bodies get 400 instead of being ignored";
-        all.push(parameter("Prefer", about, false));
-    }
     all
 }
 
@@ -149,10 +140,6 @@ pub(crate) fn of_response(endpoint: &Endpoint, status: u16) -> Map<String, Value
         ("Hearth-Position", is_read && !is_download && !is_feed),
         ("Link", is_read && endpoint.key.is_some()),
         ("Location", status == 202),
-        (
-            "Preference-Applied",
-            endpoint.base == Base::Hearth && (status < 400 || is_handled),
-        ),
         ("RateLimit", status == 429),
         ("RateLimit-Policy", status == 429),
         ("Retry-After", matches!(status, 429 | 503)),

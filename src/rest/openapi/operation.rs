@@ -11,7 +11,7 @@ use super::parts::{path_parameter, query_parameter, reason};
 use super::reference::Text;
 use super::{callback, content, headers, security};
 use crate::request::negotiation::MERGE_PATCH;
-use crate::routes::{Access, Endpoint, RequestKind, ResponseKind, Strictness};
+use crate::routes::{Access, Endpoint, RequestKind, ResponseKind};
 
 pub(crate) fn operation(context: &Context, endpoint: &Endpoint) -> Value {
     let text = Text::of(endpoint.reference.description);
@@ -19,11 +19,8 @@ pub(crate) fn operation(context: &Context, endpoint: &Endpoint) -> Value {
         .scope()
         .filter(|_| endpoint.access == Access::Admin);
     let scope = scope.map(|scope| format!("An API key needs the scope `{scope}`."));
-    let strict = (endpoint.strictness == Strictness::Strict)
-        .then(|| "Unknown parameters, values and bodies get 400.".to_owned());
     let about = [text.about]
         .into_iter()
-        .chain(strict)
         .chain(scope)
         .filter(|text| !text.is_empty());
     let parameters: Vec<Value> = endpoint

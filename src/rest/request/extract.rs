@@ -136,16 +136,9 @@ impl<E: Entity + Readable> Extract for Body<E> {
 
     fn extract(call: &Call) -> Result<Self> {
         if call.endpoint.base == Base::Hearth {
-            let checked = call.decode(|body, format, limits| {
+            call.decode(|body, format, limits| {
                 entities::check_fields(E::FIELD_SPECS, body, format, limits)
-            });
-            match checked {
-                Err(error) if call.is_strict => return Err(error),
-                Err(error) => call
-                    .headers
-                    .warn(&error.message.replace(BAD_BODY, "ignored")),
-                Ok(_) => {}
-            }
+            })?;
         }
         call.decode(E::decode).map(Self)
     }

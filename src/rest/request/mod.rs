@@ -68,8 +68,6 @@ pub struct Call {
     pub upload: Cell<Option<Payload>>,
     /// What the headers say about a body that is a file.
     pub file: Option<Box<FileHeaders>>,
-    /// Whether unknown fields of the body are refused.
-    pub is_strict: bool,
     /// Whether the body is CSV.
     pub is_csv: bool,
     /// Whether the client is the `hearth` command of release 0.3.0.

@@ -4,7 +4,7 @@
 use actix_web::http::Method;
 
 use super::endpoint::{Handler, Locator};
-use super::{Access, Base, Endpoint, Input, Reference, RequestKind, Section, Strictness};
+use super::{Access, Base, Endpoint, Input, Reference, RequestKind, Section};
 use crate::request::Reply;
 
 impl Endpoint {
@@ -39,7 +39,6 @@ impl Endpoint {
             success: R::STATUS,
             is_list: R::IS_LIST,
             access: Access::Admin,
-            strictness: Strictness::Lenient,
             key: None,
             is_merge_patch: false,
             has_large_body: false,
@@ -91,22 +90,9 @@ impl Endpoint {
         self.no_dry_run()
     }
 
-    /// For a request whose result cannot be corrected if a part of it is ignored, and for every new
-    /// endpoint.
-    pub(crate) const fn strict(mut self) -> Self {
-        self.strictness = Strictness::Strict;
-        self
-    }
-
-    /// For a `PATCH` whose body is a JSON Merge Patch. It is strict.
+    /// For a `PATCH` whose body is a JSON Merge Patch.
     pub(crate) const fn merge_patch(mut self) -> Self {
         self.is_merge_patch = true;
-        self.strict()
-    }
-
-    /// For released endpoints that refuse unknown parameters, but are otherwise lenient.
-    pub(crate) const fn strict_names(mut self) -> Self {
-        self.strictness = Strictness::Names;
         self
     }
 

@@ -31,7 +31,7 @@ pub enum Access {
 /// The request body of an endpoint. Entities are named as in the OpenAPI document.
 #[derive(Clone, Copy, Debug)]
 pub enum RequestKind {
-    /// A body is ignored, unless the request is strict.
+    /// Hearth's API refuses a body, and Openfire's ignores it.
     Nothing,
     Entity(&'static str),
     /// One or many entities. The bulk body size limit applies.
@@ -79,16 +79,6 @@ pub(crate) enum Input {
     Body(RequestKind),
 }
 
-/// What the router refuses instead of ignoring it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Strictness {
-    Lenient,
-    /// Unknown parameters.
-    Names,
-    /// Unknown parameters, values, fields and bodies, and conflicting values.
-    Strict,
-}
-
 /// The doc comment of a handler, in Markdown.
 #[derive(Clone, Copy, Debug)]
 pub struct Reference {
@@ -123,7 +113,6 @@ pub struct Endpoint {
     pub(crate) is_read_only: bool,
     pub(crate) has_duplicate_keys: bool,
     pub(crate) section: Section,
-    pub(crate) strictness: Strictness,
     pub(crate) version: Option<Locator>,
     pub(crate) handler: Handler,
     /// For each argument of the handler.

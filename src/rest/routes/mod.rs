@@ -9,8 +9,8 @@ pub(crate) mod sections;
 
 use std::sync::LazyLock;
 
+pub(crate) use endpoint::Input;
 pub use endpoint::{Access, Endpoint, Reference, RequestKind, ResponseKind};
-pub(crate) use endpoint::{Input, Strictness};
 pub use find::find;
 pub(crate) use find::is_below_public;
 pub(crate) use parameter::{CONSISTENCY_PARAMETER, DRY_RUN_PARAMETER};

@@ -28,7 +28,7 @@ use crate::error::{ApiError, ErrorKind, Result};
 use crate::request::path::{QueryString, segments};
 use crate::request::{Call, Deadline, EventStreamRequest, FileHeaders, Headers, Response};
 use crate::routes::{
-    Access, Base, Endpoint, RequestKind, ResponseKind, Route, Strictness, find, is_below_public,
+    Access, Base, Endpoint, RequestKind, ResponseKind, Route, find, is_below_public,
 };
 
 /// A request, independent of how it arrived. The provided methods stand for optional HTTP headers.
@@ -73,8 +73,6 @@ pub(super) trait Request {
     fn csv_charset(&self) -> Option<&str> {
         None
     }
-
-    fn prefers_strict(&self) -> bool;
 
     /// Whether the client would rather be refused than lock itself or all administrators out.
     fn refuses_lockout(&self) -> bool {
@@ -179,11 +177,9 @@ pub(super) async fn dispatch<R: Request>(
 
     let (content, accept) = request.formats(endpoint)?;
     let headers = Headers::default();
-    let strictness = negotiate_strictness(endpoint, &request, &headers);
-    let is_strict = strictness == Strictness::Strict;
 
     let limits = &service.config().limits;
-    let (body, upload) = take_body(&mut request, endpoint, strictness, limits).await?;
+    let (body, upload) = take_body(&mut request, endpoint, limits).await?;
     caller.idempotency_key = request.idempotency_key(&caller.name, &body)?;
 
     let query = QueryString::parse(request.query()).map_err(|_| {
@@ -195,10 +191,7 @@ pub(super) async fn dispatch<R: Request>(
 
     // A misspelt `dryRun` has an error of its own, so it is checked before the other parameters.
     let is_dry_run = dry_run::applies(endpoint, &query)?;
-    strict::check_query(endpoint, strictness, &query)?;
-    if !is_strict {
-        strict::warn_of_ignored(endpoint, &query, &headers);
-    }
+    strict::check_query(endpoint, &query)?;
     let query = query.with_default("encoding", request.csv_charset());
 
     // Starting a dry run removes the caller's idempotency key, so a dry run is never replayed.
@@ -226,7 +219,6 @@ pub(super) async fn dispatch<R: Request>(
         deadline: deadline.clone(),
         headers: headers.clone(),
         endpoint,
-        is_strict,
         upload: Cell::new(upload),
         is_csv: request.is_csv(),
         is_from_cli_0_3: request.user_agent() == Some(b"hearth/0.3.0"),
@@ -284,29 +276,14 @@ fn find_endpoint(route: &'static Route, method: &Method, path: &str) -> Result<&
     })
 }
 
-/// The endpoint's own strictness, unless the client prefers strict handling. The response confirms
-/// a preference that is applied (RFC 7240 §3).
-fn negotiate_strictness(
-    endpoint: &Endpoint,
-    request: &impl Request,
-    headers: &Headers,
-) -> Strictness {
-    if strict::can_be_preferred(endpoint) && request.prefers_strict() {
-        headers.add("preference-applied", "handling=strict".to_owned());
-        return Strictness::Strict;
-    }
-    endpoint.strictness
-}
-
 /// Reads the body into memory, or returns it unread if the handler streams it.
 async fn take_body(
     request: &mut impl Request,
     endpoint: &Endpoint,
-    strictness: Strictness,
     limits: &Limits,
 ) -> Result<(Bytes, Option<Payload>)> {
     Ok(match endpoint.takes {
-        RequestKind::Nothing if strictness == Strictness::Strict => {
+        RequestKind::Nothing if endpoint.base == Base::Hearth => {
             let body = request.body(endpoint, limits.body_bytes).await?;
             strict::check_no_body(&body, request.path())?;
             (Bytes::new(), None)

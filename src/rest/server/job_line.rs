@@ -22,12 +22,9 @@ pub(crate) struct JobLine {
     if_match: Option<String>,
     if_none_match: Option<String>,
     body: Value,
-    is_strict: bool,
 }
 
 impl JobLine {
-    /// A line is as strict as `job`, the request that submits it.
-    ///
     /// # Errors
     /// 400 if the line is not a request, 405 if its method is not a write.
     pub(crate) fn parse(line: &[u8], job: &Call) -> Result<Self> {
@@ -52,7 +49,6 @@ impl JobLine {
             if_match: fields.if_match,
             if_none_match: fields.if_none_match,
             body: fields.body,
-            is_strict: job.is_strict,
         })
     }
 
@@ -122,10 +118,6 @@ impl Request for &JobLine {
             true => Err(too_large(max_bytes, &self.path)),
             false => Ok(body.into()),
         }
-    }
-
-    fn prefers_strict(&self) -> bool {
-        self.is_strict
     }
 
     fn upload(&mut self) -> Option<Payload> {

@@ -378,10 +378,6 @@ impl Request for Incoming<'_> {
         crate::request::negotiation::charset(content_type).filter(|_| self.is_csv())
     }
 
-    fn prefers_strict(&self) -> bool {
-        strict::is_preferred(self.request, "handling", "strict")
-    }
-
     fn refuses_lockout(&self) -> bool {
         strict::is_preferred(self.request, "lockout", "refuse")
     }

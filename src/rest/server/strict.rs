@@ -1,16 +1,16 @@
-//! Refuses the parts of a request that its endpoint would ignore, or warns of them.
+//! Refuses the parts of a request that its endpoint would ignore.
 
 use actix_web::HttpRequest;
 use hearth_state::properties::boolean;
 
 use crate::error::ErrorKind::IllegalArgument;
 use crate::error::{ApiError, Result};
-use crate::request::{Headers, QueryString};
+use crate::request::QueryString;
 use crate::routes::{
-    Base, CONSISTENCY_PARAMETER, DRY_RUN_PARAMETER, Endpoint, Parameter, Strictness, ValueType,
+    Base, CONSISTENCY_PARAMETER, DRY_RUN_PARAMETER, Endpoint, Parameter, ValueType,
 };
 
-/// Whether the request has a preference such as `Prefer: handling=strict` (RFC 7240). The first of that name counts.
+/// Whether the request has a preference such as `Prefer: lockout=refuse` (RFC 7240). The first of that name counts.
 pub(super) fn is_preferred(request: &HttpRequest, preference: &str, wanted: &str) -> bool {
     let values = request
         .headers()
@@ -23,30 +23,11 @@ pub(super) fn is_preferred(request: &HttpRequest, preference: &str, wanted: &str
     found.is_some_and(|(_, value)| value.trim().trim_matches('"').eq_ignore_ascii_case(wanted))
 }
 
-/// Openfire's API stays as lenient as Openfire, whatever the client prefers.
-pub(super) fn can_be_preferred(endpoint: &Endpoint) -> bool {
-    endpoint.base == Base::Hearth
-}
-
-/// Warns of the first parameter that a strict request would be refused for.
-pub(super) fn warn_of_ignored(endpoint: &Endpoint, query: &QueryString, headers: &Headers) {
-    if can_be_preferred(endpoint)
-        && let Err(error) = check_query(endpoint, Strictness::Strict, query)
-    {
-        let input = error.resource.unwrap_or_default();
-        headers.warn(&format!("ignored {input:?}: {}", error.message));
-    }
-}
-
-pub(super) fn check_query(
-    endpoint: &Endpoint,
-    strictness: Strictness,
-    query: &QueryString,
-) -> Result<()> {
-    if strictness == Strictness::Lenient {
+pub(super) fn check_query(endpoint: &Endpoint, query: &QueryString) -> Result<()> {
+    if endpoint.base == Base::Openfire {
         return Ok(());
     }
-    if query.is_full() && strictness == Strictness::Strict {
+    if query.is_full() {
         return Err(IllegalArgument.with("The query has too many parameters", ""));
     }
 
@@ -61,9 +42,7 @@ pub(super) fn check_query(
             return Err(unknown_parameter(endpoint, name));
         };
 
-        if strictness == Strictness::Strict
-            && let Some(expected) = expectation(parameter, value, query)
-        {
+        if let Some(expected) = expectation(parameter, value, query) {
             return Err(IllegalArgument.with(format!("{name} must be {expected}"), value));
         }
     }

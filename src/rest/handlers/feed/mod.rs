@@ -143,7 +143,7 @@ async fn read(
 /// - `RoomNotFound`
 /// - `NotAllowed`: the account of the API key is locked out.
 /// - `Gone`: the messages after this position have expired, or the position is not from this feed. Continue from `now`.
-#[endpoint(GET "/hearth/v1/messages", CHAT_ARCHIVE, strict_names)]
+#[endpoint(GET "/hearth/v1/messages", CHAT_ARCHIVE)]
 async fn read_messages(
     call: &Call,
     Query(query): Query<MessageFilter>,

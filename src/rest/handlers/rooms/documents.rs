@@ -15,7 +15,7 @@ use crate::handlers::prelude::*;
 ///
 /// # Errors
 /// - `ServiceNotFound`
-#[endpoint(GET "/hearth/v1/rooms", ROOMS, key("name"), strict)]
+#[endpoint(GET "/hearth/v1/rooms", ROOMS, key("name"))]
 async fn list(
     call: &Call,
     Query(service): Query<ServiceName>,
@@ -48,7 +48,7 @@ async fn list(
 /// # Errors
 /// - `ServiceNotFound`
 /// - `RoomNotFound`
-#[endpoint(GET "/hearth/v1/rooms/{roomName}", ROOMS, version(item), strict)]
+#[endpoint(GET "/hearth/v1/rooms/{roomName}", ROOMS, version(item))]
 async fn get(call: &Call, room: RoomPath) -> Result<Json<RoomDocument>> {
     let state = call.state().await?;
     let (_, room) = room.find(&state)?;
@@ -117,7 +117,7 @@ async fn patch(
 /// # Errors
 /// - `ServiceNotFound`
 /// - `RoomNotFound`
-#[endpoint(DELETE "/hearth/v1/rooms/{roomName}", ROOMS, version(item), strict)]
+#[endpoint(DELETE "/hearth/v1/rooms/{roomName}", ROOMS, version(item))]
 async fn delete(call: &Call, room: RoomPath) -> Result<Done> {
     let destroyed = call
         .service

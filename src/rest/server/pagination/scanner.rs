@@ -116,7 +116,6 @@ fn handler_call(list: &ListView) -> Call {
         path: call.path.clone(),
         params: call.params.clone(),
         endpoint: call.endpoint,
-        is_strict: call.is_strict,
         query: call.query.clone(),
         body: call.body.clone(),
         upload: None.into(),
