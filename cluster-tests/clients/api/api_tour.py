@@ -483,6 +483,7 @@ def patches(own):
     assert own("GET /properties").body["brief"] == own("GET /properties/{propertyKey}", "brief").body["value"]
     own("DELETE /groups/{groupName}", "Brief")
     own("DELETE /rooms/{roomName}", "brief")
+    own("GET /effective-properties")
     own("DELETE /properties/{propertyKey}", "brief")
 
 

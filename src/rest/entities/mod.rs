@@ -79,6 +79,7 @@ pub fn own_schemas() -> Schemas {
         ErrorBody,
         People,
         Person,
+        Properties,
         Property,
         PubSubItem,
         PubSubItems,

@@ -53,6 +53,8 @@ catalog! {
     Forbidden: FORBIDDEN "ForbiddenException";
     /// The room's first owner may not create rooms, or its name is retired.
     RoomNotAllowed: FORBIDDEN "NotAllowedException";
+    /// Openfire's routes do not reach the properties `plugin.restapi.*`. Use `/hearth/v1/properties`.
+    PropertyForbidden: FORBIDDEN "NotAllowedException";
     /// There is no such path, or no such silence.
     NotFound: NOT_FOUND "NotFoundException";
     /// No cluster certificate is installed.

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use hearth_service::{Invalid, properties};
 use hearth_state::State;
+use hearth_state::properties::canonical_key;
 
 use super::prelude::*;
 use crate::bodies::properties::{PropertiesPatch, PropertyValue, PropertyValues};
@@ -14,6 +15,15 @@ text_segment! {
     Key = "propertyKey", example "lamp.color"
 }
 
+/// COMPAT(openfire): since version 1.13, the plugin's routes do not reach the plugin's own settings, which are below this key.
+const API_SETTINGS: &str = "plugin.restapi.";
+
+#[derive(Parameters)]
+struct Depth {
+    /// Also delete the properties below it: `lamp.color` with `lamp`.
+    recursive: bool,
+}
+
 fn item(Path(Key(key)): Path<Key>) -> Item {
     Item::Property(key)
 }
@@ -22,11 +32,13 @@ fn item(Path(Key(key)): Path<Key>) -> Item {
 ///
 /// Sorted by key, upper case first. Includes the stored properties and all properties that Openfire defines. Each has
 /// its effective value: the stored one if it is valid, otherwise the default. For a boolean, any string other than
-/// `true` is `false`. Passwords and keys are masked as `***`, unless `[rest] mask_secrets` is off.
+/// `true` is `false`. Passwords and keys are masked as `***`, unless `[rest] mask_secrets` is off. The API's own
+/// settings, `plugin.restapi.*`, are omitted.
 #[endpoint(GET "/plugins/restapi/v1/system/properties", SYSTEM, key("key"))]
 async fn list(call: &Call) -> Result<Listing<Properties>> {
     let (state, mask) = (call.state().await?, masks_secrets(call));
     let keys = properties::keys(&state).into_iter();
+    let keys = keys.filter(|key| !is_api_setting(key));
     let entities = keys.map(move |key| entity(&state, key, mask));
     Ok(listing::items(call.accept, entities))
 }
@@ -37,8 +49,13 @@ async fn list(call: &Call) -> Result<Listing<Properties>> {
 ///
 /// # Errors
 /// - `PropertyNotFound`, `Could not find property`: it is neither stored nor defined by Openfire.
+/// - `PropertyForbidden`, `Access to property is forbidden`: it is one of `plugin.restapi.*`.
 #[endpoint(GET "/plugins/restapi/v1/system/properties/{propertyKey}", SYSTEM, version(item))]
 async fn get(call: &Call, Path(Key(key)): Path<Key>) -> Result<Encoded<Property<'static>>> {
+    if is_api_setting(&key) {
+        return Err(PropertyForbidden.with("Access to property is forbidden", key));
+    }
+
     let state = call.state().await?;
     if !properties::exists(&state, &key) {
         return Err(PropertyNotFound.about(key));
@@ -61,14 +78,22 @@ async fn get(call: &Call, Path(Key(key)): Path<Key>) -> Result<Encoded<Property<
 /// # Errors
 /// - `IllegalArgument`, `Property key is missing`, or a message that names what is missing or too long.
 /// - `NotAllowed`, `Too many properties are stored`: the limit is 10,000.
+/// - `PropertyForbidden`, `Could not create property`: it is one of `plugin.restapi.*`.
 #[endpoint(POST "/plugins/restapi/v1/system/properties", SYSTEM)]
 async fn create(call: &Call, Body(body): Body<Property<'static>>) -> Result<Created> {
     let Property { key, value } = body.unwrap_or_default();
     let (key, manager) = (key.unwrap_or_default(), &call.service.properties);
+    if is_api_setting(&key) {
+        return Err(PropertyForbidden.with("Could not create property", key));
+    }
+
     let written = match value.map(Cow::into_owned) {
         None if key.is_empty() => Err(Invalid::Missing("Property key").into()),
         // COMPAT(openfire): where it is so configured, no value means deletion.
-        None if null_deletes(call) => manager.delete_property(&call.caller, &key, true).await,
+        None if null_deletes(call) => {
+            check_deletable(&key)?;
+            manager.delete_property(&call.caller, &key, true).await
+        }
         None => Err(Invalid::Missing("Property value").into()),
         Some(value) => {
             add_warning(call, &key);
@@ -88,12 +113,17 @@ async fn create(call: &Call, Body(body): Body<Property<'static>>) -> Result<Crea
 ///   missing or too long.
 /// - `PropertyNotFound`, `Could not find property for update`: it is neither stored nor defined by Openfire.
 /// - `NotAllowed`, `Too many properties are stored`: the limit is 10,000.
+/// - `PropertyForbidden`, `Could not update property`: it is one of `plugin.restapi.*`.
 #[endpoint(PUT "/plugins/restapi/v1/system/properties/{propertyKey}", SYSTEM, version(item))]
 async fn update(
     call: &Call,
     Path(Key(key)): Path<Key>,
     Body(body): Body<Property<'static>>,
 ) -> Result<Done> {
+    if is_api_setting(&key) {
+        return Err(PropertyForbidden.with("Could not update property", key));
+    }
+
     let body = body.ok_or_else(|| mismatch(&key))?;
     // A missing property is reported before an invalid body. If the body is valid, the state
     // machine checks for the property, so that the refusal is stored under the idempotency key and
@@ -113,6 +143,7 @@ async fn update(
     let manager = &call.service.properties;
     let written = match body.value.map(Cow::into_owned) {
         None if null_deletes(call) => {
+            check_deletable(&key)?;
             let is_listed = properties::is_listed(&key);
             manager.delete_property(&call.caller, &key, is_listed).await
         }
@@ -136,12 +167,23 @@ async fn update(
 ///
 /// # Errors
 /// - `PropertyNotFound`, `Could not find property`: nothing is stored under this exact key.
+/// - `PropertyForbidden`, `Could not delete property`: it is one of `plugin.restapi.*`, or a parent of them.
 #[endpoint(DELETE "/plugins/restapi/v1/system/properties/{propertyKey}", SYSTEM, version(item))]
 async fn delete(call: &Call, Path(Key(key)): Path<Key>) -> Result<Done> {
-    let manager = &call.service.properties;
-    let deleted = manager.delete_property(&call.caller, &key, false).await;
-    deleted.reword(|error| key_error(error, &key))?;
-    Ok(Done)
+    check_deletable(&key)?;
+    delete_with_children(call, &key).await
+}
+
+/// List all system properties with their effective values.
+///
+/// Sorted by key, upper case first. Includes the stored properties and all properties that Openfire defines. Each has
+/// the stored value if it is valid, otherwise the default. Passwords and keys are masked as `***`.
+#[endpoint(GET "/hearth/v1/effective-properties", SYSTEM, key("key"))]
+async fn list_effective(call: &Call) -> Result<Listing<Properties>> {
+    let state = call.state().await?;
+    let keys = properties::keys(&state).into_iter();
+    let entities = keys.map(move |key| entity(&state, key, true));
+    Ok(listing::items(call.accept, entities))
 }
 
 /// Read the stored system properties.
@@ -179,12 +221,21 @@ async fn get_one(call: &Call, Path(Key(key)): Path<Key>) -> Result<Json<Property
 
 /// Delete one system property.
 ///
-/// Those below it stay. A property that has a default reverts to it.
+/// Those below it stay, unless `recursive` is set. A property that has a default reverts to it. Only a recursive deletion
+/// accepts the shared secret, and replaces it with a random one.
 ///
 /// # Errors
 /// - `PropertyNotFound`: nothing is stored under this key.
 #[endpoint(DELETE "/hearth/v1/properties/{propertyKey}", SYSTEM, version(item))]
-async fn delete_one(call: &Call, Path(Key(key)): Path<Key>) -> Result<Done> {
+async fn delete_one(
+    call: &Call,
+    Path(Key(key)): Path<Key>,
+    Query(depth): Query<Depth>,
+) -> Result<Done> {
+    if depth.recursive {
+        return delete_with_children(call, &key).await;
+    }
+
     if call.state().await?.properties.get(&key).is_none() {
         return Err(PropertyNotFound.about(key));
     }
@@ -226,6 +277,26 @@ async fn patch(call: &Call, Json(PropertiesPatch(values)): Json<PropertiesPatch>
         .await;
     patched.reword(|error| key_error(error, ""))?;
     Ok(Done)
+}
+
+async fn delete_with_children(call: &Call, key: &str) -> Result<Done> {
+    let manager = &call.service.properties;
+    let deleted = manager.delete_property(&call.caller, key, false).await;
+    deleted.reword(|error| key_error(error, key))?;
+    Ok(Done)
+}
+
+fn is_api_setting(key: &str) -> bool {
+    canonical_key(key).starts_with(API_SETTINGS)
+}
+
+/// A deletion includes the children, so the parents of the API's settings are out of reach too.
+fn check_deletable(key: &str) -> Result<()> {
+    let is_parent = API_SETTINGS.starts_with(&format!("{}.", canonical_key(key)));
+    if is_parent || is_api_setting(key) {
+        return Err(PropertyForbidden.with("Could not delete property", key));
+    }
+    Ok(())
 }
 
 fn add_warning(call: &Call, key: &str) {

@@ -8,7 +8,6 @@ use clap::Args;
 use data_encoding::HEXLOWER;
 use hearth_base::clock::{DAY, Timestamp};
 use hearth_migrate::{Batch, Dump, DumpError, Options, Part, Parts, Report, SecurityFile};
-use hearth_rest::entities::{Limits, Property, Readable};
 use hearth_rest::handlers as api;
 use hearth_service::import::ImportResult;
 
@@ -242,10 +241,9 @@ fn warn_about_retention(oldest: Timestamp, days: u32) {
 
 /// A property of the cluster, masked if it is a secret. `None` if it is unset or cannot be read.
 fn property(client: &Client, key: &str) -> Option<String> {
-    let request = request::to_item(&api::properties::GET, |_| Some(key.to_owned())).ok()?;
-    let json = client.execute(&request).ok()?.text().ok()?;
-    let property = Property::from_json(json.as_bytes(), &Limits::default()).ok()??;
-    property.value.map(String::from)
+    let request = request::to_item(&api::properties::GET_ONE, |_| Some(key.to_owned())).ok()?;
+    let property: serde_json::Value = client.execute(&request).ok()?.json().ok()?;
+    property["value"].as_str().map(str::to_owned)
 }
 
 fn send(client: &Client, query: &str, batch: &Batch) -> Result<ImportResult, Failure> {
