@@ -5,11 +5,14 @@
 //! only in that way, if they come from an import, a directory or an older release. They are called twins.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
 use hearth_state::State;
+use hearth_state::groups::fold_name;
 use unicode_normalization::UnicodeNormalization;
 
-use crate::Invalid;
+use crate::{Backend, Caller, Invalid, ServiceError};
 
 /// The stored name of the group that `typed` refers to, or `None` if there is no such group. An exact match wins.
 ///
@@ -29,6 +32,34 @@ pub fn resolve(state: &State, typed: &str) -> Result<Option<String>, Invalid> {
     }
 }
 
+/// Like [`resolve`], and a name that refers to no group stays as it is.
+///
+/// # Errors
+/// As [`resolve`].
+pub fn respell(state: &State, typed: &str) -> Result<String, Invalid> {
+    Ok(resolve(state, typed)?.unwrap_or_else(|| typed.to_owned()))
+}
+
+/// A state in which to resolve these names for a write. The usual request has every name exactly right, and needs no
+/// linearizable read: if a group is gone by the time the command is applied, the state machine notices.
+pub(crate) fn state_for<'a>(
+    backend: &'a Backend,
+    caller: &'a Caller,
+    names: impl IntoIterator<Item = impl AsRef<str>>,
+) -> BoxFuture<'a, Result<Arc<State>, ServiceError>> {
+    let local = backend.local_for(caller);
+    let are_exact = names
+        .into_iter()
+        .all(|name| local.groups.contains(name.as_ref()));
+
+    Box::pin(async move {
+        match are_exact {
+            true => Ok(local),
+            false => backend.read_for(caller).await,
+        }
+    })
+}
+
 /// The pairs of names that differ only in letter case.
 pub fn case_variants<'n>(
     names: impl Iterator<Item = &'n str>,
@@ -44,8 +75,10 @@ pub fn without_accents(name: &str) -> String {
 
 /// The message of the health check.
 pub(crate) fn warning(state: &State) -> Option<String> {
-    let (one, other) = case_variants(state.groups.iter().map(|(name, _)| &**name)).next()?;
+    let mut seen = HashMap::new();
+    let mut names = state.groups.iter().map(|(name, _)| name);
+    let (one, other) = names.find_map(|name| Some((seen.insert(fold_name(name), name)?, name)))?;
     Some(format!(
-        "the groups {one:?} and {other:?} differ only in letter case, but have separate members, rules and permissions"
+        "the groups {one:?} and {other:?} differ only in letter case or surrounding spaces, but have separate members, rules and permissions"
     ))
 }

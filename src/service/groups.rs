@@ -1,15 +1,16 @@
 //! User groups: definitions, membership and sharing in rosters.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use hearth_base::jid::{BadJid, BareJid};
 use hearth_base::userref::user_reference;
-use hearth_state::groups::{Command as Group, Definition, MAX_SHARED_WITH, Sharing};
+use hearth_state::groups::{Command as Group, Definition, MAX_SHARED_WITH, Sharing, fold_name};
 use hearth_state::{Command, Refusal, State};
 
 use super::{AuditText, Caller, Invalid, ServiceError};
-use crate::Backend;
 use crate::backend::Request;
+use crate::{Backend, group_names};
 
 /// The maximum length of a group name, in characters.
 pub const NAME_MAX: usize = 50;
@@ -23,13 +24,13 @@ pub(crate) const DISPLAY_NAME_MAX: usize = 255;
 /// How much of a list the audit log shows, in characters.
 const AUDIT_LIST_MAX: usize = 1000;
 
-/// A group as submitted by a client. An update keeps the lists that are `None`.
+/// A group as submitted by a client. An update keeps the fields that are `None`, except for the description.
 #[derive(Clone, Debug, Default)]
 pub struct GroupInput {
     pub description: Option<String>,
     /// Whether its members see each other in their rosters.
-    pub shared: bool,
-    /// Who else has the members in their roster. An update keeps this, too, if it is `None`.
+    pub shared: Option<bool>,
+    /// Who else has the members in their roster.
     pub sharing: Option<Sharing>,
     /// Users by JID or name.
     pub admins: Option<Vec<String>>,
@@ -48,15 +49,26 @@ impl GroupManager {
         })
     }
 
+    /// The name of the group that `typed` [refers to](group_names), or else `typed` itself.
+    ///
+    /// # Errors
+    /// The name is ambiguous, or the cluster is unavailable.
+    pub async fn stored_name(&self, caller: &Caller, typed: &str) -> Result<String, ServiceError> {
+        let state = group_names::state_for(&self.backend, caller, [typed]).await?;
+        Ok(group_names::respell(&state, typed)?)
+    }
+
     /// # Errors
     /// Those of `POST /groups`.
     pub async fn create_group(
         &self,
         caller: &Caller,
         name: String,
-        group: GroupInput,
+        mut group: GroupInput,
     ) -> Result<(), ServiceError> {
         check_name(&name)?;
+        group.shared.get_or_insert(false);
+
         let definition = self.group_definition(caller, &name, group).await?;
         let text =
             AuditText::with_details(format!("created new group {name}"), details(&definition));
@@ -66,6 +78,8 @@ impl GroupManager {
             .await
     }
 
+    /// Changes the group with this [stored name](Self::stored_name).
+    ///
     /// # Errors
     /// Those of `PUT /groups/{groupName}`.
     pub async fn update_group(
@@ -125,7 +139,7 @@ impl GroupManager {
     ///
     /// # Errors
     /// [`Invalid::GroupName`] or [`Invalid::TooLong`] about a group, then [`Invalid::Username`]; or
-    /// a group is full.
+    /// a local user has no account, or a group is full.
     pub async fn join_groups(
         &self,
         caller: &Caller,
@@ -134,15 +148,18 @@ impl GroupManager {
     ) -> Result<(), ServiceError> {
         groups.iter().try_for_each(|name| check_name(name))?;
         let jid = self.member(user)?;
+        let groups = self.stored_names(caller, groups).await?;
+
         let text = AuditText::with_details(
             format!("added group member to {}", truncated_list(&groups)),
             format!("username = {jid}"),
         )
         .about_users([&jid], self.backend.domain());
-        let command = Command::Groups(Group::Join { jid, groups });
-        self.backend
-            .execute(Request::audited(caller, text, command))
-            .await
+        let command = Group::Join {
+            jid: jid.clone(),
+            groups,
+        };
+        self.add_member(caller, &jid, text, command).await
     }
 
     /// Makes a user a member of exactly these groups. Groups that the user is an admin of are kept.
@@ -157,15 +174,18 @@ impl GroupManager {
     ) -> Result<(), ServiceError> {
         groups.iter().try_for_each(|name| check_name(name))?;
         let jid = self.member(user)?;
+        let groups = self.stored_names(caller, groups).await?;
+
         let text = AuditText::with_details(
             format!("updated group membership for {jid}"),
             format!("groups = {}", truncated_list(&groups)),
         )
         .about_users([&jid], self.backend.domain());
-        let command = Command::Groups(Group::SetMemberships { jid, groups });
-        self.backend
-            .execute(Request::audited(caller, text, command))
-            .await
+        let command = Group::SetMemberships {
+            jid: jid.clone(),
+            groups,
+        };
+        self.add_member(caller, &jid, text, command).await
     }
 
     /// Removes a user from groups, as a member and as an admin.
@@ -178,6 +198,8 @@ impl GroupManager {
         user: &str,
         groups: Vec<String>,
     ) -> Result<(), ServiceError> {
+        let groups = self.stored_names(caller, groups).await?;
+
         let exist = |state: &State| {
             let missing = groups.iter().find(|name| !state.groups.contains(name));
             missing.map_or(Ok(()), |name| Err(Refusal::GroupNotFound(name.clone())))
@@ -195,6 +217,48 @@ impl GroupManager {
         self.backend
             .execute(Request::audited(caller, text, command))
             .await
+    }
+
+    /// A user of another server needs no account here.
+    async fn add_member(
+        &self,
+        caller: &Caller,
+        jid: &BareJid,
+        text: AuditText,
+        command: Group,
+    ) -> Result<(), ServiceError> {
+        let (backend, command) = (&self.backend, Command::Groups(command));
+        match jid.local_user(backend.domain()) {
+            Some(name) => {
+                backend
+                    .execute_for_account(caller, &name, text, command)
+                    .await
+            }
+            None => {
+                backend
+                    .execute(Request::audited(caller, text, command))
+                    .await
+            }
+        }
+    }
+
+    /// The stored name for each of `typed`. A group that does not exist is spelt as in its first mention.
+    async fn stored_names(
+        &self,
+        caller: &Caller,
+        typed: Vec<String>,
+    ) -> Result<Vec<String>, ServiceError> {
+        let state = group_names::state_for(&self.backend, caller, &typed).await?;
+
+        let mut new_groups = BTreeMap::new();
+        let mut names = Vec::with_capacity(typed.len());
+        for name in typed {
+            names.push(match group_names::resolve(&state, &name)? {
+                Some(stored) => stored,
+                None => new_groups.entry(fold_name(&name)).or_insert(name).clone(),
+            });
+        }
+        Ok(names)
     }
 
     fn member(&self, user: &str) -> Result<BareJid, ServiceError> {
@@ -218,11 +282,24 @@ impl GroupManager {
     ) -> Result<Definition, ServiceError> {
         let description = group.description.as_deref().unwrap_or_default();
         Invalid::check_length(description, DESCRIPTION_MAX, "description", name)?;
+
+        // Older formats cannot leave it to the state machine.
+        let has_rule = self.backend.local().rules().keeps_group_shared();
+        let shared = match group.shared {
+            None if !has_rule => {
+                let state = self.backend.read_for(caller).await?;
+                Some(state.groups.get(name).is_some_and(|stored| stored.shared))
+            }
+            shared => shared,
+        };
+
         Ok(Definition {
             members: self.references(group.members, Invalid::Member)?,
             admins: self.references(group.admins, Invalid::Admin)?,
             description: group.description.map(Into::into),
-            shared: group.shared,
+            shared: shared.unwrap_or_default(),
+            keeps_shared: shared.is_none(),
+            allows_twin: false,
             sharing: match group.sharing {
                 Some(sharing) => self.new_sharing(caller, name, sharing).await?,
                 None => None,
@@ -241,13 +318,19 @@ impl GroupManager {
         check_sharing(name, &mut sharing)?;
         let state = self.backend.read_for(caller).await?;
         let stored = state.groups.get(name).map(|group| &group.sharing);
-        let is_known = |other: &Arc<str>| {
-            let is_stored = stored.is_some_and(|stored| stored.with_groups.contains(other));
-            is_stored || state.groups.contains(other)
-        };
-        if let Some(missing) = sharing.with_groups.iter().find(|other| !is_known(other)) {
-            return Err(Refusal::GroupNotFound(missing.to_string()).into());
+
+        let mut audiences = BTreeSet::new();
+        for typed in &sharing.with_groups {
+            if stored.is_some_and(|stored| stored.with_groups.contains(typed)) {
+                audiences.insert(Arc::clone(typed));
+                continue;
+            }
+            let other = group_names::resolve(&state, typed)?;
+            let other = other.ok_or_else(|| Refusal::GroupNotFound(typed.to_string()))?;
+            audiences.extend((other != name).then(|| Arc::<str>::from(other)));
         }
+        sharing.with_groups = audiences.into_iter().collect();
+
         let is_new = sharing != stored.cloned().unwrap_or_default();
         Ok(is_new.then_some(sharing))
     }
@@ -301,7 +384,10 @@ pub(crate) fn details(definition: &Definition) -> Vec<String> {
     };
     let description = definition.description.as_deref().unwrap_or_default();
     let (admins, members) = (list(&definition.admins), list(&definition.members));
-    let shared = definition.shared;
+    let shared = match definition.keeps_shared {
+        true => "(unchanged)".to_owned(),
+        false => definition.shared.to_string(),
+    };
     let mut lines = vec![
         format!("description = {description}"),
         format!("shared = {shared}, admins = {admins}, members = {members}"),

@@ -36,7 +36,7 @@
 //! explain                      why a user can or cannot log in, join a room or reach an address
 //! import, csv_import, export   import from other servers, CSV user import, XEP-0227 export
 //! properties                   the catalog of system properties
-//! property_manager             changes to system properties
+//! property_manager, roles      changes to system properties; the check of those that grant a role
 //! reach, communication_rules   who may address whom; the rules that administrators set for it
 //! quotas, audit, retention     per-account quotas; the audit log; the expiry of old data
 //! cluster, backup              cluster administration, health checks and metrics; backups
@@ -96,6 +96,7 @@ pub mod push;
 pub mod quotas;
 pub mod reach;
 pub mod retention;
+mod roles;
 pub mod rooms;
 pub mod rosters;
 pub mod search;
@@ -111,7 +112,9 @@ pub mod webhooks;
 pub(crate) use audit_text::AuditText;
 pub use backend::Backend;
 pub use backend::hasher::Hasher;
-pub use caller::{Caller, Condition, IdempotencyKey, NamedKey, Observer, Operator};
+pub use caller::{
+    Caller, CommandRecorder, Condition, IdempotencyKey, NamedKey, Observer, Operator,
+};
 pub use date_time::DateTime;
 pub use devices::KnownToken;
 pub use error::{Invalid, ServiceError};

@@ -18,6 +18,7 @@ use crate::properties::{
     ADMINS, API_SECRET, DOMAIN, LDAP_ALLOW_PLAINTEXT, MASK, exists, is_listed, is_masked,
     validation,
 };
+use crate::roles::{ExternalDirectory, RoleChecker};
 use crate::{AuditText, Backend, Caller, Invalid, ServiceError, oidc_settings};
 
 /// Whether a comma-separated list contains this JID.
@@ -28,12 +29,18 @@ fn contains_jid(list: &str, jid: &BareJid) -> bool {
 /// Validates, sets and deletes system properties.
 pub struct PropertyManager {
     backend: Arc<Backend>,
+    pub(crate) roles: RoleChecker,
 }
 
 impl PropertyManager {
-    pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
+    /// Without a `directory`, only the accounts and groups of the state can get a role.
+    pub(crate) fn new(
+        backend: &Arc<Backend>,
+        directory: Option<Arc<dyn ExternalDirectory>>,
+    ) -> Arc<Self> {
         Arc::new(Self {
             backend: Arc::clone(backend),
+            roles: RoleChecker::new(backend, directory),
         })
     }
 
@@ -50,6 +57,7 @@ impl PropertyManager {
         let canonical = canonical_key(key);
         Invalid::check_xml_chars(canonical, "The property key")?;
         let value = self.with_first_admin(canonical, self.validated_property(canonical, value)?);
+        let value = self.roles.checked(caller, canonical, value).await?;
         let text = AuditText::new(format!("Updated server property {canonical}"));
         let key = key.to_owned(); // the state makes it canonical
         let command = Command::Properties(Change::Set { key, value });
@@ -77,6 +85,7 @@ impl PropertyManager {
             .prefer_refusal(caller, self.validated_property(key, value), exists)
             .await?;
         let value = self.with_first_admin(key, value);
+        let value = self.roles.checked(caller, key, value).await?;
         let text = AuditText::new(format!("Updated server property {key}"));
         let update = Change::Update {
             key: key.into(),

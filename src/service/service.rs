@@ -125,7 +125,6 @@ impl Service {
         let push = PushManager::new(&backend);
         let devices = DeviceManager::new(&backend);
         let login_tokens = LoginTokenManager::new(&backend);
-        let properties = PropertyManager::new(&backend);
         let quotas = QuotaManager::new(&backend);
         let audit = AuditManager::new(&backend);
         let archive = ArchiveManager::new(&backend);
@@ -133,7 +132,6 @@ impl Service {
         let groups = GroupManager::new(&backend);
         let rosters = RosterManager::new(&backend);
         let privacy = PrivacyManager::new(&backend);
-        let sessions = SessionManager::new(&backend, &properties);
         let messages = MessageManager::new(&backend, &archive);
         let rooms = RoomManager::new(&backend);
         let shared_bookmarks = SharedBookmarkManager::new(&backend);
@@ -143,6 +141,8 @@ impl Service {
         let search = SearchRunner::new(&backend);
         let users = UserManager::new(&backend, &archive);
         let ldap = LdapManager::new(&backend, &login_gate, &groups, &profiles, &users);
+        let properties = PropertyManager::new(&backend, Some(ldap.clone()));
+        let sessions = SessionManager::new(&backend, &properties);
         let auth = AuthManager::new(&backend, &ldap, &login_gate)?;
         let oidc = OidcManager::new(&backend, &auth, &login_gate);
         let webhooks = WebhookManager::new(&backend, &feed);

@@ -13,7 +13,7 @@ use crate::archive::room_of;
 use crate::backend::Request;
 use crate::domains::{DomainOwner, check_link, owner};
 use crate::rooms::services::DEFAULT as DEFAULT_SERVICE;
-use crate::{AuditText, Backend, Caller, Invalid, ServiceError};
+use crate::{AuditText, Backend, Caller, Invalid, ServiceError, group_names};
 
 pub const MAX_NAME_CHARS: usize = 255;
 
@@ -150,10 +150,15 @@ impl SharedBookmarkManager {
         &self,
         caller: &Caller,
         room: Address,
-        bookmark: Bookmark,
+        mut bookmark: Bookmark,
     ) -> Result<(), ServiceError> {
-        let (text, command) =
-            set_command(&self.backend.local(), self.backend.domain(), room, bookmark)?;
+        let state = group_names::state_for(&self.backend, caller, &bookmark.groups).await?;
+        for typed in std::mem::take(&mut bookmark.groups) {
+            let name = group_names::respell(&state, &typed)?;
+            bookmark.groups.insert(name.into());
+        }
+
+        let (text, command) = set_command(&state, self.backend.domain(), room, bookmark)?;
         self.backend
             .execute(Request::audited(caller, text, command))
             .await

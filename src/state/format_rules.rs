@@ -376,6 +376,15 @@ since! {
     names_audit_subjects,
 }
 
+since! {
+    format 8:
+
+    /// A new or renamed group cannot differ from another only in letter case or surrounding spaces.
+    refuses_twin_groups,
+    /// An update of a group can leave it as shared as it is.
+    keeps_group_shared,
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

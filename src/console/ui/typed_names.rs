@@ -2,6 +2,7 @@
 
 use hearth_base::jid::Localpart;
 use hearth_base::scopes::Area;
+use hearth_service::Invalid;
 use hearth_service::names::{Doubt, Field, Named, Resolved, StoredNames};
 use maud::html;
 
@@ -27,7 +28,10 @@ impl Call {
     fn resolve(&self, typed: &str, field: Field) -> Result<Resolved> {
         field
             .resolve(typed, &self.names())
-            .map_err(|_| match (typed.trim(), field) {
+            .map_err(|invalid| match (typed.trim(), field) {
+                _ if matches!(invalid, Invalid::Request(_)) => {
+                    PageError::invalid(format!("Nothing was changed: {invalid}."))
+                }
                 ("", Field::Group) => {
                     PageError::invalid("Nothing was changed: enter the name of a group.")
                 }

@@ -1,10 +1,13 @@
 //! Groups and the groups of a user.
 
+use std::sync::Arc;
+
 use hearth_base::jid::BareJid;
-use hearth_base::userref::{PathUser, path_user, user_reference};
-use hearth_service::Invalid;
+use hearth_base::userref::{PathUser, user_reference};
 use hearth_service::groups::GroupInput;
 use hearth_service::suggestion::did_you_mean;
+use hearth_service::{Invalid, group_names};
+use hearth_state::State;
 use hearth_state::groups::{Group, Role, Sharing};
 
 use super::prelude::*;
@@ -18,12 +21,34 @@ const REMOVE_FAILED: &str = "Could not remove user from groups";
 const UNNAMED_RESOURCE: &str = "groups";
 
 text_segment! {
-    /// A group; letter case matters
+    /// A group; letter case matters only for deleting it
     pub(super) GroupName = "groupName", example "Night Shift"
 }
 
-pub(super) fn item(Path(name): Path<GroupName>) -> Item {
-    Item::Group(name.0)
+/// The group in the path as a versioned item, which has its stored name.
+pub(super) struct VersionedGroup(Item);
+
+impl Segment for VersionedGroup {
+    const PARAMETER: Parameter = GroupName::PARAMETER;
+
+    fn parse(text: &str, call: &Call) -> Result<Self> {
+        let state = call.service.local_for(&call.caller);
+        let name = group_names::respell(&state, text).map_err(ServiceError::from)?;
+        Ok(Self(Item::Group(name)))
+    }
+}
+
+pub(super) fn item(Path(VersionedGroup(item)): Path<VersionedGroup>) -> Item {
+    item
+}
+
+/// The group that `typed` refers to, with its stored name.
+pub(super) fn find<'s>(state: &'s State, typed: &str) -> Result<(&'s Arc<str>, &'s Arc<Group>)> {
+    let name = group_names::respell(state, typed).map_err(ServiceError::from)?;
+    state
+        .groups
+        .find(&name)
+        .ok_or_else(|| GroupNotFound.about(typed))
 }
 
 /// The JID of a local user.
@@ -61,9 +86,8 @@ async fn list(call: &Call) -> Result<Listing<Groups>> {
 #[endpoint(GET "/plugins/restapi/v1/groups/{groupName}", GROUPS, version(item))]
 async fn get(call: &Call, Path(name): Path<GroupName>) -> Result<Encoded<Entity>> {
     let state = call.state().await?;
-    let group = state.groups.get(&name);
-    let group = group.ok_or_else(|| GroupNotFound.about(&*name))?;
-    Ok(call.encode(&full_entity(&name, group)))
+    let (name, group) = find(&state, &name)?;
+    Ok(call.encode(&full_entity(name, group)))
 }
 
 /// Create a group.
@@ -75,7 +99,7 @@ async fn get(call: &Call, Path(name): Path<GroupName>) -> Result<Encoded<Entity>
 /// - `IllegalArgument`, `Could not create new group`: the name is missing, blank or too long, or has a control
 ///   character.
 /// - `IllegalArgument`, `Cannot parse a member value as a JID: …`, or `Cannot parse a admin value as a JID: …`.
-/// - `GroupExists`, `Could not create a group`
+/// - `GroupExists`, `Could not create a group`: also if the names differ only in letter case or surrounding spaces.
 /// - `NotAllowed`, `The group has reached its member limit`: the limit is 100,000.
 #[endpoint(POST "/plugins/restapi/v1/groups", GROUPS)]
 async fn create(call: &Call, Body(group): Body<Entity>) -> Result<Created> {
@@ -97,7 +121,7 @@ pub(super) async fn create_one(
     let groups = &call.service.groups;
     let created = groups.create_group(&call.caller, name.clone(), input(group, sharing));
     created.await.reword(|error| match error {
-        ServiceError::Refused(Refusal::GroupExists(_)) => Some(GroupExists.about(&name)),
+        ServiceError::Refused(Refusal::GroupExists(stored)) => Some(GroupExists.about(stored)),
         _ => validation_error(error, CREATE_FAILED, &name),
     })?;
     Ok(Created(Done))
@@ -105,8 +129,8 @@ pub(super) async fn create_one(
 
 /// Change a group.
 ///
-/// **Always replaces `description` and `shared`:** omitting them removes the description and turns sharing off.
-/// `admins` and `members` are replaced if they are present. This endpoint cannot rename a group.
+/// **Always replaces `description`,** so omitting it removes it. `shared`, `admins` and `members` are replaced if they
+/// are present and not `null`. A `Warning` says so if the group stays shared. This endpoint cannot rename a group.
 ///
 /// # Errors
 /// - `IllegalArgument`, `Could not update new group`: there is no body, the name is empty, or a value is too long.
@@ -125,33 +149,43 @@ async fn update(
 
 pub(super) async fn update_one(
     call: &Call,
-    name: &str,
+    typed: &str,
     group: Option<Entity>,
     sharing: Option<Sharing>,
 ) -> Result<Done> {
     let nameless = || IllegalArgument.with(UPDATE_FAILED, UNNAMED_RESOURCE);
     let group = group.ok_or_else(nameless)?;
+    let groups = &call.service.groups;
+    let name = &groups.stored_name(&call.caller, typed).await?;
+
     match group.name.as_deref() {
         Some("") => return Err(nameless()),
-        Some(other) if other != name => {
+        Some(other) if other != typed && other != name => {
             let message = "Could not update the group. The group name is different to the payload group name.";
-            return Err(IllegalArgument.with(message, format!("{name} != {other}")));
+            return Err(IllegalArgument.with(message, format!("{typed} != {other}")));
         }
         _ => {}
     }
     warn_of_unknown_members(call, name, &group).await;
 
-    let groups = &call.service.groups;
-    let updated = groups.update_group(&call.caller, name.into(), input(group, sharing));
+    let keeps_shared = group.shared.is_none();
+    let updated = groups.update_group(&call.caller, name.clone(), input(group, sharing));
     updated
         .await
         .reword(|error| validation_error(error, UPDATE_FAILED, name))?;
+
+    // Openfire turns it off, which a script may rely on.
+    let state = call.service.local_for(&call.caller);
+    if keeps_shared && state.groups.get(name).is_some_and(|group| group.shared) {
+        call.headers
+            .warn("kept shared, which the request omits; send false to turn it off");
+    }
     Ok(Done)
 }
 
 /// Delete a group.
 ///
-/// The accounts are kept. Roster items that came only from this shared group are removed.
+/// It needs the exact name. The accounts are kept. Roster items that came only from this shared group are removed.
 ///
 /// # Errors
 /// - `GroupNotFound`
@@ -186,12 +220,13 @@ async fn of_user(call: &Call, Path(path): Path<Username>) -> Result<Listing<User
 
 /// Add a user to groups.
 ///
-/// Missing groups are created, unshared and without admins. A group admin stays an admin. The user does not have to
-/// exist.
+/// Missing groups are created, unshared and without admins. A group admin stays an admin. A name that differs from
+/// a group's only in letter case or surrounding spaces is that group.
 ///
 /// # Errors
 /// - `IllegalArgument`, `Could not add user to groups`: the list is missing, or the username is invalid.
 /// - `IllegalArgument`, `Could not create new group`: a name is blank or too long, or has a control character.
+/// - `UserNotFound`: a user of this server has no account.
 /// - `NotAllowed`, `The group has reached its member limit`: the limit is 100,000.
 #[endpoint(POST "/plugins/restapi/v1/users/{username}/groups", MEMBERSHIPS, version(memberships))]
 async fn join_many(
@@ -213,6 +248,7 @@ async fn join_many(
 /// # Errors
 /// - `IllegalArgument`, `Could not add user to groups`: the username is invalid.
 /// - `IllegalArgument`, `Could not create new group`: the name is blank or too long, or has a control character.
+/// - `UserNotFound`: a user of this server has no account.
 /// - `NotAllowed`, `The group has reached its member limit`: the limit is 100,000.
 #[endpoint(POST "/plugins/restapi/v1/users/{username}/groups/{groupName}", MEMBERSHIPS, version(item))]
 async fn join_one(
@@ -224,20 +260,13 @@ async fn join_one(
 }
 
 async fn join(call: &Call, user: &str, names: Vec<String>) -> Result<Created> {
-    // COMPAT(openfire): neither the user nor the groups have to exist.
-    let account = path_user(user, call.service.domain());
+    // COMPAT(openfire): the groups do not have to exist.
     call.warn_of(|state| {
-        let new_group = names
-            .iter()
-            .find(|name| !state.groups.contains(name))
-            .map(|name| {
-                let advice = did_you_mean(name, state.groups.iter().map(|(name, _)| name));
-                format!("this creates the group {name}{advice}")
-            });
-        new_group
-            .into_iter()
-            .chain(call.unknown_users(state, account.local().cloned()))
-            .collect()
+        let is_new = |name: &&String| state.groups.spellings(name).is_empty();
+        Vec::from_iter(names.iter().find(is_new).map(|name| {
+            let advice = did_you_mean(name, state.groups.iter().map(|(name, _)| name));
+            format!("this creates the group {name}{advice}")
+        }))
     })
     .await;
 
@@ -291,7 +320,9 @@ async fn leave_one(
 async fn leave(call: &Call, user: &str, names: Vec<String>) -> Result<Done> {
     let left = call.service.groups.leave_groups(&call.caller, user, names);
     left.await.reword(|error| match error {
-        ServiceError::Invalid(_) => Some(IllegalArgument.with(REMOVE_FAILED, user)),
+        ServiceError::Invalid(Invalid::Username(_)) => {
+            Some(IllegalArgument.with(REMOVE_FAILED, user))
+        }
         _ => None,
     })?;
     Ok(Done)
@@ -337,7 +368,7 @@ async fn warn_of_unknown_members(call: &Call, name: &str, group: &Entity) {
 fn input(group: Entity, sharing: Option<Sharing>) -> GroupInput {
     GroupInput {
         description: group.description,
-        shared: group.shared.unwrap_or_default(),
+        shared: group.shared,
         admins: group.admins,
         members: group.members,
         sharing,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use hearth_service::patch::GroupDocument;
 use hearth_state::groups::{Group, Sharing};
 
-use super::groups::{GroupName, create_one, full_entity, item, summary, update_one};
+use super::groups::{GroupName, create_one, find, full_entity, item, summary, update_one};
 use super::patches::{suggest_name, warn_of_unknown_users};
 use super::prelude::*;
 use super::representation::{KeyedList, PatchBody, json_of};
@@ -38,8 +38,7 @@ async fn list(call: &Call) -> Result<Listing<SharedGroups>> {
 #[endpoint(GET "/hearth/v1/groups/{groupName}", GROUPS, version(item))]
 async fn get(call: &Call, Path(name): Path<GroupName>) -> Result<Encoded<SharedGroup>> {
     let state = call.state().await?;
-    let found = state.groups.find(&name);
-    let (name, group) = found.ok_or_else(|| GroupNotFound.about(&*name))?;
+    let (name, group) = find(&state, &name)?;
     Ok(call.encode(&entity(name, group, full_entity(name, group))))
 }
 
@@ -54,13 +53,14 @@ async fn get(call: &Call, Path(name): Path<GroupName>) -> Result<Encoded<SharedG
 #[endpoint(POST "/hearth/v1/groups", GROUPS)]
 async fn create(call: &Call, Body(body): Body<SharedGroup>) -> Result<Created> {
     let (group, sharing) = body.map(split_sharing).unzip();
-    create_one(call, group, sharing).await
+    create_one(call, group, sharing.flatten()).await
 }
 
 /// Change a group and its roster sharing settings.
 ///
-/// Works like the Openfire endpoint, with the same errors, and **also replaces the sharing settings:** `displayName`,
-/// `sharedWithEverybody` and `sharedWithGroups` are cleared if you omit them.
+/// Works like the Openfire endpoint, with the same errors, and **also replaces the sharing settings together:** if
+/// you send any of `displayName`, `sharedWithEverybody` and `sharedWithGroups`, the others are cleared. If you send none,
+/// they stay.
 ///
 /// # Errors
 /// - `GroupNotFound`, `Could not find group`: there is no such group, or `sharedWithGroups` names one that does not
@@ -73,7 +73,7 @@ async fn update(
     Body(body): Body<SharedGroup>,
 ) -> Result<Done> {
     let (group, sharing) = body.map(split_sharing).unzip();
-    update_one(call, &name, group, sharing).await
+    update_one(call, &name, group, sharing.flatten()).await
 }
 
 /// Change some settings or members of a group.
@@ -94,6 +94,7 @@ async fn patch(
     Path(name): Path<GroupName>,
     body: PatchBody<GroupDocument>,
 ) -> Result<Done> {
+    let name = call.service.groups.stored_name(&call.caller, &name).await?;
     let body = body.resolve(call, &LISTS, |state| {
         let (name, group) = state.groups.find(&name)?;
         json_of(&entity(name, group, full_entity(name, group)))
@@ -143,8 +144,11 @@ fn entity(name: &Arc<str>, group: &Group, plain: Entity) -> SharedGroup {
     }
 }
 
-/// Splits a group into the fields of Openfire's API and its sharing settings.
-fn split_sharing(group: SharedGroup) -> (Entity, Sharing) {
+/// Splits a group into the fields of Openfire's API and its sharing settings, if it has any.
+fn split_sharing(group: SharedGroup) -> (Entity, Option<Sharing>) {
+    let has_sharing = group.display_name.is_some()
+        || group.with_everybody.is_some()
+        || group.with_groups.is_some();
     let sharing = Sharing {
         display_name: group.display_name.map(Into::into),
         with_everybody: group.with_everybody.unwrap_or_default(),
@@ -162,5 +166,5 @@ fn split_sharing(group: SharedGroup) -> (Entity, Sharing) {
         members: group.members,
         shared: group.shared,
     };
-    (plain, sharing)
+    (plain, has_sharing.then_some(sharing))
 }

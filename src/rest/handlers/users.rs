@@ -168,8 +168,9 @@ async fn create(call: &Call, accounts: Vec<Account>) -> Result<Created> {
 
 /// Change or rename a user.
 ///
-/// Sets `name`, `email` and `password` if they are present. A blank `name` or `email` is removed. **All properties are
-/// replaced,** so omitting them removes them. A request without a body changes nothing.
+/// Sets `name`, `email` and `password` if they are present. A blank `name` or `email` is removed. `properties` replaces all
+/// properties, so an empty list removes them. If it is omitted or `null`, they stay, and a `Warning` says so. A request
+/// without a body changes nothing.
 ///
 /// **A different `username` renames the user.** Everything moves to the new name: group memberships and roles, roster
 /// items on both sides, room affiliations, the vCard, offline messages, a lockout and administrative permissions. The
@@ -188,16 +189,33 @@ async fn update(call: &Call, Path(path): Path<Username>, body: Option<NewUsers>)
         return Ok(Done);
     };
     let account = body.single().map(account);
-    let mut account = account.ok_or_else(|| IllegalArgument.with(UPDATE_FAILED, &path.text))?;
+    let account = account.ok_or_else(|| IllegalArgument.with(UPDATE_FAILED, &path.text))?;
+    let keeps_properties = account.properties.is_none();
 
-    // COMPAT(openfire): properties that the body omits are removed.
-    account.properties.get_or_insert_default();
+    let old_name = path.user.local().cloned();
+    let new_name = account
+        .username
+        .as_deref()
+        .map(|name| Localpart::parse(name).ok());
+    let name = match new_name {
+        Some(new_name) if new_name != old_name => {
+            rename(call, path, account).await?;
+            new_name
+        }
+        _ => {
+            change(call, path.into_local()?, account).await?;
+            old_name
+        }
+    };
 
-    let is_new_name = |name: &str| Localpart::parse(name).ok().as_ref() != path.user.local();
-    match account.username.as_deref().is_some_and(is_new_name) {
-        true => rename(call, path, account).await,
-        false => change(call, path.into_local()?, account).await,
+    // Openfire removes them, which a script may rely on.
+    let state = call.service.local_for(&call.caller);
+    let user = name.and_then(|name| state.users.get(&name));
+    if keeps_properties && user.is_some_and(|user| !user.properties.is_empty()) {
+        call.headers
+            .warn("kept properties, which the request omits; send an empty list to remove them");
     }
+    Ok(Done)
 }
 
 async fn change(call: &Call, user: LocalUser, account: Account) -> Result<Done> {

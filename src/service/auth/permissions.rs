@@ -20,7 +20,7 @@ impl AuthManager {
     /// Grants or revokes the administrator role without limits.
     ///
     /// # Errors
-    /// The cluster is unavailable, or not all nodes support this command yet.
+    /// There is no such user to grant it to, or the cluster is unavailable.
     pub async fn set_admin(
         &self,
         caller: &Caller,
@@ -34,13 +34,21 @@ impl AuthManager {
         };
         let command =
             Command::Properties(Property::SetAdminRole(AdminRoleChange { jid, is_admin }));
-        self.backend
-            .execute(Request::audited(
-                caller,
-                AuditText::new(text).about_user(name),
-                command,
-            ))
-            .await
+        let text = AuditText::new(text).about_user(name);
+
+        let backend = &self.backend;
+        match is_admin {
+            true => {
+                backend
+                    .execute_for_account(caller, name, text, command)
+                    .await
+            }
+            false => {
+                backend
+                    .execute(Request::audited(caller, text, command))
+                    .await
+            }
+        }
     }
 
     /// Makes a user a delegated or limited administrator with these permissions; `None` revokes them all.

@@ -22,18 +22,19 @@ impl Backend {
     /// # Errors
     /// [`ServiceError::Unavailable`]
     pub(crate) async fn read_for(&self, caller: &Caller) -> Result<Arc<State>, ServiceError> {
-        match &caller.dry_run {
-            Some(dry_run) => Ok(dry_run.state()),
+        if let Some(recorder) = &caller.recorder {
+            recorder.note_read();
+        }
+
+        match caller.scratch_state() {
+            Some(state) => Ok(state),
             None => self.read().await,
         }
     }
 
     /// This node's local state or, in a dry run, the scratch state.
     pub(crate) fn local_for(&self, caller: &Caller) -> Arc<State> {
-        match &caller.dry_run {
-            Some(dry_run) => dry_run.state(),
-            None => self.local(),
-        }
+        caller.scratch_state().unwrap_or_else(|| self.local())
     }
 
     /// Records, simulates or proposes a caller's command. The same budget applies in each case.

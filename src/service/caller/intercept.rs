@@ -1,11 +1,12 @@
 //! Dry runs and recorders, which receive a caller's commands in place of the log.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use hearth_base::sync::Mutex;
 use hearth_state::encoding::DecodeError;
 use hearth_state::jobs::Request;
-use hearth_state::{Authority, LogEntry, Outcome, Proposal, State};
+use hearth_state::{Authority, Command, LogEntry, Outcome, Proposal, State};
 
 use super::Caller;
 use crate::ServiceError;
@@ -75,9 +76,35 @@ impl DryRun {
 
 /// Records a caller's commands for a job instead of executing them.
 #[derive(Clone, Debug, Default)]
-pub struct CommandRecorder(Arc<Mutex<Vec<Request>>>);
+pub struct CommandRecorder(Arc<Recording>);
+
+#[derive(Debug, Default)]
+struct Recording {
+    requests: Mutex<Vec<Request>>,
+    /// The state in which the commands will be executed, if it is known. The caller's reads then return it.
+    state: Option<Arc<State>>,
+    has_read: AtomicBool,
+}
 
 impl CommandRecorder {
+    pub(crate) fn state(&self) -> Option<Arc<State>> {
+        self.0.state.clone()
+    }
+
+    pub(crate) fn note_read(&self) {
+        self.0.has_read.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether the caller has read the state, so that another state could give other commands or another error.
+    ///
+    /// The commands for accounts do not count. The state machine checks them itself, and recording them again would
+    /// hash their passwords again.
+    pub fn depends_on_state(&self) -> bool {
+        let is_for_account = |request: &Request| matches!(request.command, Command::Users(_));
+        self.0.has_read.load(Ordering::Relaxed)
+            && !self.0.requests.lock().iter().any(is_for_account)
+    }
+
     pub(crate) fn record(&self, proposal: Proposal) {
         let Proposal {
             command,
@@ -90,13 +117,13 @@ impl CommandRecorder {
             audit,
             precondition,
         };
-        let mut recorded = self.0.lock();
+        let mut recorded = self.0.requests.lock();
         recorded.push(request);
     }
 
     /// Takes all recorded commands, in order.
     pub fn take(&self) -> Vec<Request> {
-        let mut recorded = self.0.lock();
+        let mut recorded = self.0.requests.lock();
         std::mem::take(&mut recorded)
     }
 }
@@ -105,7 +132,15 @@ impl Caller {
     /// A copy of this caller whose commands are recorded. Each of them appears to succeed.
     #[must_use]
     pub fn recording(&self) -> (Self, CommandRecorder) {
-        let recorder = CommandRecorder::default();
+        self.recording_in(None)
+    }
+
+    /// Like [`Self::recording`], for commands that will be executed in `state`.
+    pub(crate) fn recording_in(&self, state: Option<Arc<State>>) -> (Self, CommandRecorder) {
+        let recorder = CommandRecorder(Arc::new(Recording {
+            state,
+            ..Recording::default()
+        }));
         let caller = Self {
             idempotency_key: None,
             condition: None,
@@ -164,6 +199,12 @@ impl Caller {
             .as_ref()
             .and_then(|dry_run| dry_run.draft.as_ref());
         draft.map(CommandRecorder::take).unwrap_or_default()
+    }
+
+    /// The state that this caller reads in place of the cluster's: that of a job's line, or of a dry run.
+    pub(crate) fn scratch_state(&self) -> Option<Arc<State>> {
+        let of_line = self.recorder.as_ref().and_then(CommandRecorder::state);
+        of_line.or_else(|| Some(self.dry_run.as_ref()?.state()))
     }
 
     pub fn is_dry_run(&self) -> bool {

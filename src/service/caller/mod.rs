@@ -16,7 +16,7 @@ use hearth_state::permissions::Permissions;
 use hearth_state::{Authority, Precondition, Refusal, State, Tags};
 use uuid::Uuid;
 
-pub(crate) use self::intercept::CommandRecorder;
+pub use self::intercept::CommandRecorder;
 pub(crate) use self::intercept::DryRun;
 pub use self::observer::Observer;
 pub(crate) use self::snapshot::{AuthSnapshot, keeps_password_hash};

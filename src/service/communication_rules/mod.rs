@@ -17,7 +17,7 @@ pub use self::health::{last_members, lost_group};
 pub use self::notation::{action_name, describe, parse_action, parse_party, party_name};
 use crate::backend::Request;
 use crate::domains::{DomainOwner, owner};
-use crate::{AuditText, Backend, Caller, Invalid, ServiceError};
+use crate::{AuditText, Backend, Caller, Invalid, ServiceError, group_names};
 
 pub const MAX_DESCRIPTION_CHARS: usize = 255;
 
@@ -65,6 +65,14 @@ fn check_party(
     }
 }
 
+/// Gives a party that is a group its [stored name](group_names).
+pub(crate) fn respell_party(state: &State, party: &mut Party) -> Result<(), Invalid> {
+    if let Party::Group(name) = party {
+        *name = group_names::respell(state, name)?.into();
+    }
+    Ok(())
+}
+
 fn check_description(text: &str) -> Result<(), Invalid> {
     Invalid::check_length(text, MAX_DESCRIPTION_CHARS, "The description", "")?;
     Invalid::check_xml_chars(text, "The description")
@@ -96,11 +104,15 @@ impl CommunicationRuleManager {
     pub async fn add(
         &self,
         caller: &Caller,
-        rule: Rule,
+        mut rule: Rule,
         index: Option<usize>,
     ) -> Result<u64, ServiceError> {
+        let state = self.backend.read_for(caller).await?;
+        respell_party(&state, &mut rule.from)?;
+        respell_party(&state, &mut rule.to)?;
+
         let own = self.backend.domain();
-        check_rule(&self.backend.local(), own, &rule)?;
+        check_rule(&state, own, &rule)?;
         let details = Vec::from_iter(
             [describe(&rule, own)]
                 .into_iter()
@@ -108,7 +120,12 @@ impl CommunicationRuleManager {
         );
         let text = AuditText::with_details("added a communication rule", details);
         match self
-            .execute(caller, text, RuleCommand::Add((Arc::new(rule), index)))
+            .execute(
+                caller,
+                &state,
+                text,
+                RuleCommand::Add((Arc::new(rule), index)),
+            )
             .await?
         {
             Reply::Number(id) => Ok(id),
@@ -122,8 +139,13 @@ impl CommunicationRuleManager {
         &self,
         caller: &Caller,
         id: u64,
-        changes: Changes,
+        mut changes: Changes,
     ) -> Result<(), ServiceError> {
+        let state = self.backend.read_for(caller).await?;
+        for party in changes.from.iter_mut().chain(&mut changes.to) {
+            respell_party(&state, party)?;
+        }
+
         let own = self.backend.domain();
         let mut details = Vec::from_iter(
             changes
@@ -134,7 +156,7 @@ impl CommunicationRuleManager {
             [("from", &changes.from, false), ("to", &changes.to, true)]
         {
             if let Some(party) = party {
-                check_party(&self.backend.local(), own, party, is_recipient)?;
+                check_party(&state, own, party, is_recipient)?;
                 details.push(format!("{field} = {}", party_name(party, own)));
             }
         }
@@ -150,16 +172,22 @@ impl CommunicationRuleManager {
         );
         details.extend(changes.index.map(position));
         let text = AuditText::with_details(format!("changed communication rule {id}"), details);
-        self.execute(caller, text, RuleCommand::Update((id, Box::new(changes))))
-            .await
-            .map(drop)
+        self.execute(
+            caller,
+            &state,
+            text,
+            RuleCommand::Update((id, Box::new(changes))),
+        )
+        .await
+        .map(drop)
     }
 
     /// # Errors
     /// No rule has this id, or the cluster is unavailable.
     pub async fn delete(&self, caller: &Caller, id: u64) -> Result<(), ServiceError> {
         let text = AuditText::new(format!("deleted communication rule {id}"));
-        self.execute(caller, text, RuleCommand::Delete(id))
+        let state = self.backend.read_for(caller).await?;
+        self.execute(caller, &state, text, RuleCommand::Delete(id))
             .await
             .map(drop)
     }
@@ -168,20 +196,25 @@ impl CommunicationRuleManager {
     ///
     /// # Errors
     /// As [`Self::add`].
-    pub async fn replace(&self, caller: &Caller, rules: Vec<Rule>) -> Result<(), ServiceError> {
+    pub async fn replace(&self, caller: &Caller, mut rules: Vec<Rule>) -> Result<(), ServiceError> {
         let own = self.backend.domain();
-        rules
-            .iter()
-            .try_for_each(|rule| check_rule(&self.backend.local(), own, rule))?;
+        let state = self.backend.read_for(caller).await?;
+        for rule in &mut rules {
+            respell_party(&state, &mut rule.from)?;
+            respell_party(&state, &mut rule.to)?;
+            check_rule(&state, own, rule)?;
+        }
+
         let details = Vec::from_iter(rules.iter().map(|rule| describe(rule, own)));
         let text = AuditText::with_details("replaced the communication rules", details);
         let command = RuleCommand::Replace(rules.into_iter().map(Arc::new).collect());
-        self.execute(caller, text, command).await.map(drop)
+        self.execute(caller, &state, text, command).await.map(drop)
     }
 
     async fn execute(
         &self,
         caller: &Caller,
+        state: &State,
         text: AuditText,
         command: RuleCommand,
     ) -> Result<Reply, ServiceError> {
@@ -191,8 +224,7 @@ impl CommunicationRuleManager {
             RuleCommand::Replace(rules) => rules.iter().map(|rule| &rule.to).collect(),
             _ => Vec::new(),
         };
-        let state = self.backend.read_for(caller).await?;
-        if let Some(room) = unknown_room(&state, self.backend.domain(), &recipients) {
+        if let Some(room) = unknown_room(state, self.backend.domain(), &recipients) {
             return Err(Refusal::RoomNotFound(room.to_string()).into());
         }
 

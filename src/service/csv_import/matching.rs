@@ -6,6 +6,7 @@ use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
 use hearth_base::userref::{PathUser, path_user};
 use hearth_state::State;
+use hearth_state::groups::fold_name;
 
 use super::{AbsentUserPolicy, CsvUser, RefusedRow};
 use crate::Backend;
@@ -240,7 +241,10 @@ impl GroupNames {
     }
 }
 
-/// Case folding and NFKC. Nameprep rejects some characters, such as emoji; those names are only lowercased.
+/// Spreadsheets also differ in how they compose accented letters, so this adds NFKC to the usual folding. Nameprep rejects
+/// some characters, such as emoji.
 fn fold(name: &str) -> String {
-    stringprep::nameprep(name).map_or_else(|_| name.to_lowercase(), |name| name.into_owned())
+    let folded = fold_name(name);
+    let normalized = stringprep::nameprep(&folded).map(|name| name.into_owned());
+    normalized.unwrap_or(folded)
 }

@@ -375,6 +375,7 @@ pub fn group(group: Group, server: &Domain) -> Checked<(String, GroupDefinition)
         sharing: Some(sharing),
         admins: parse_jids(admins)?,
         members: parse_jids(members)?,
+        ..GroupDefinition::default()
     };
     Ok((name, definition))
 }

@@ -180,6 +180,7 @@ impl ImportRun<'_> {
             admins: None,
             members: None,
             sharing: Some(sharing),
+            ..Definition::default()
         };
         let update = Groups::Update {
             name: name.clone(),

@@ -64,6 +64,10 @@ impl ImportRun<'_> {
     fn plan_group(&self, name: String, definition: GroupDefinition) -> Plan {
         let label = name.clone();
         let Some(old) = self.state.groups.get(&name) else {
+            let definition = GroupDefinition {
+                allows_twin: self.state.rules().refuses_twin_groups(),
+                ..definition
+            };
             let create = Groups::Create { name, definition };
             return Plan::new(label, ImportOutcome::New, vec![Command::Groups(create)]);
         };
@@ -105,7 +109,7 @@ impl ImportRun<'_> {
             shared: old.shared,
             admins: Some(admins),
             members: Some(members),
-            sharing: None,
+            ..GroupDefinition::default()
         })
     }
 

@@ -9,7 +9,7 @@ use hearth_state::{Proposal, Refusal, encoding};
 
 use super::JobManager;
 use crate::Backend;
-use crate::{Caller, ServiceError};
+use crate::{Caller, CommandRecorder, ServiceError};
 
 pub struct Simulation<'s> {
     backend: &'s Backend,
@@ -49,6 +49,11 @@ impl<'s> Simulation<'s> {
     pub fn fork(&self) -> Caller {
         let state = self.backend.local_for(&self.caller);
         self.caller.clone().into_dry_run(&state)
+    }
+
+    /// A copy of `caller` whose commands are recorded, and who reads the simulated state.
+    pub fn recording(&self, caller: &Caller) -> (Caller, CommandRecorder) {
+        caller.recording_in(Some(self.backend.local_for(&self.caller)))
     }
 
     /// Applies the requests of one line, up to the first refusal, which it returns.

@@ -146,7 +146,7 @@ impl LdapManager {
         values: Values,
     ) -> Result<usize, DraftError> {
         let (edits, _) = self.validated_draft(seen, values)?;
-        let properties = PropertyManager::new(&self.backend);
+        let properties = PropertyManager::new(&self.backend, None);
         Ok(properties.save_edits(caller, edits).await?)
     }
 
@@ -176,7 +176,7 @@ impl LdapManager {
                 values.push((key, seen.properties.value(key).map(str::to_owned)));
             }
         }
-        let edits = PropertyManager::new(&self.backend).validated_edits(seen, values)?;
+        let edits = PropertyManager::new(&self.backend, None).validated_edits(seen, values)?;
         let draft = edited(seen, &edits);
         let settings = Settings::read(&draft)?.ok_or_else(not_configured)?;
         if settings.servers.is_empty() {

@@ -10,6 +10,7 @@
 //! - [`presumed`] keeps bans and deny rules in force while memberships are unknown.
 //! - [`attempt`] remembers how the last sync ended.
 //! - [`logins`] verifies passwords against the directory, on the client's node.
+//! - [`role_holders`] looks up those who get a role before they are synced.
 //! - [`warnings`] collects what works but is probably not intended.
 //! - [`check`] tests the whole setup step by step, for operators.
 //! - [`draft`] tests and saves settings that were entered together; [`presets`] suggests them.
@@ -27,6 +28,7 @@ mod logins;
 mod presets;
 mod presumed;
 mod removal_guard;
+mod role_holders;
 mod search;
 mod settings;
 mod summary;

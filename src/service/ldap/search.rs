@@ -6,7 +6,12 @@ use super::settings::{GroupSettings, Settings};
 use super::user_entry;
 
 impl Settings {
-    fn search<'s>(&self, base: &'s str, filter: &'s str, attributes: Vec<String>) -> Search<'s> {
+    pub(super) fn search<'s>(
+        &self,
+        base: &'s str,
+        filter: &'s str,
+        attributes: Vec<String>,
+    ) -> Search<'s> {
         Search {
             base,
             scope: self.scope,

@@ -23,7 +23,7 @@ use crate::backend::Request;
 use crate::domains::{self, DomainOwner};
 use crate::reach::{Reach, reach};
 use crate::rooms::{HISTORY_LENGTH, occupant_id_element};
-use crate::{Caller, Invalid, ServiceError};
+use crate::{Caller, Invalid, ServiceError, group_names};
 
 const OTHER_OCCUPANT: &str =
     "replyTo is not a message from or to the occupant who has this nickname now";
@@ -77,7 +77,10 @@ impl MessageManager {
         let from = self.sender(caller, message.from)?;
 
         let mut to = match message.to {
-            Destination::Group(name) => Recipient::Group(name.to_owned()),
+            Destination::Group(typed) => {
+                let state = group_names::state_for(&self.backend, caller, [typed]).await?;
+                Recipient::Group(group_names::respell(&state, typed)?)
+            }
             Destination::Address(address) => self.recipient(&from, address).await?,
         };
         match (&mut to, message.nick) {

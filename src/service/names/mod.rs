@@ -49,6 +49,14 @@ pub trait Directory {
 
     /// For a domain or a remote address, whether the server has been told of that domain.
     fn has(&self, named: &Named) -> bool;
+
+    /// The group that a name [refers to](crate::group_names). A client can leave that to the server.
+    ///
+    /// # Errors
+    /// The name is ambiguous.
+    fn find_group(&self, _typed: &str) -> Result<Option<String>, Invalid> {
+        Ok(None)
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -198,7 +206,7 @@ impl Field {
     /// Reads a name that is to be stored. If nothing has it, a name with a dot is a domain, as in Openfire.
     ///
     /// # Errors
-    /// The text can be nothing that the field takes.
+    /// The text can be nothing that the field takes, or it can be several groups.
     pub fn resolve(self, typed: &str, directory: &impl Directory) -> Result<Resolved, Invalid> {
         let own = directory.own_domain();
         let readings = self.readings(typed, own);
@@ -211,6 +219,15 @@ impl Field {
             return Ok(Resolved {
                 named: named.clone(),
                 doubt: may_be_domain.then_some(Doubt::MayBeDomain),
+            });
+        }
+
+        if let Some(Named::Group(name)) = readings.first()
+            && let Some(stored) = directory.find_group(name)?
+        {
+            return Ok(Resolved {
+                named: Named::Group(stored),
+                doubt: None,
             });
         }
 

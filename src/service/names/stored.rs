@@ -6,6 +6,7 @@ use hearth_state::State;
 use super::{Directory, Field, Named, username};
 use crate::domains::{DomainOwner, owner};
 use crate::suggestion::{MAX_COMPARED, nearest};
+use crate::{Invalid, group_names};
 
 #[derive(Clone, Copy)]
 pub struct StoredNames<'s> {
@@ -33,6 +34,10 @@ impl Directory for StoredNames<'_> {
             Named::Domain(domain) => knows(domain),
             Named::Remote(jid) => knows(jid.domain()),
         }
+    }
+
+    fn find_group(&self, typed: &str) -> Result<Option<String>, Invalid> {
+        group_names::resolve(self.state, typed)
     }
 }
 

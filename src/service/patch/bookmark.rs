@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Document, Patch, PatchManager, creates, jid_of};
 use crate::shared_bookmarks::{MAX_NAME_CHARS, set_command};
-use crate::{AuditText, Caller, Invalid, ServiceError};
+use crate::{AuditText, Caller, Invalid, ServiceError, group_names};
 
 /// The settings of a shared bookmark.
 #[derive(Serialize, Deserialize, JsonSchema)]
@@ -86,6 +86,10 @@ impl PatchManager {
         let jid = room.jid();
         let stored = |state: &State| Some(BookmarkDocument::of(state.shared_bookmarks.get(&jid)?));
         let patch = self.with_removals(caller, patch, stored).await?;
+
+        let typed = patch.entries(BookmarkDocument::GROUPS);
+        let state = group_names::state_for(&self.backend, caller, typed).await?;
+        let patch = patch.with_group_names(&state, |_| false)?;
 
         let values = patch.apply(&jid, &BookmarkDocument::default())?;
         let groups = patch.entries(BookmarkDocument::GROUPS);

@@ -5,6 +5,7 @@ use std::marker::PhantomData;
 
 use hearth_base::jid::{BadJid, BareJid, Domain};
 use hearth_base::userref::user_reference;
+use hearth_state::State;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -12,8 +13,8 @@ use serde_json::{Map, Value, json};
 
 use super::merge::merge;
 use super::schema::{self, patch_schema};
-use crate::Invalid;
 use crate::groups::truncated_list;
+use crate::{Invalid, group_names};
 
 /// The settings of an item. Its default is the document of a new item.
 pub trait Document: Default + Serialize + DeserializeOwned + JsonSchema {
@@ -55,6 +56,40 @@ impl<D: Document> Patch<D> {
             *entries = with_canonical_keys(typed, own).map_err(|invalid| invalid.within(field))?;
         }
         Ok(Self(json, PhantomData))
+    }
+
+    /// A patch that names each group as it is [stored](group_names). A key that the item has already stays as it is.
+    ///
+    /// # Errors
+    /// A name is ambiguous, or two names of one group have different values.
+    pub(crate) fn with_group_names(
+        mut self,
+        state: &State,
+        is_in_item: impl Fn(&str) -> bool,
+    ) -> Result<Self, Invalid> {
+        let Some(field) = D::GROUPS else {
+            return Ok(self);
+        };
+        let Some(Value::Object(entries)) = self.0.get_mut(field) else {
+            return Ok(self);
+        };
+
+        for (typed, value) in std::mem::take(entries) {
+            let name = match is_in_item(&typed) {
+                true => typed.clone(),
+                false => group_names::respell(state, &typed)?,
+            };
+
+            // Replacing a list removes the stored spelling and adds the typed one, so an addition beats a removal.
+            let merged = entries.entry(name).or_insert(Value::Null);
+            if merged.is_null() {
+                *merged = value;
+            } else if !value.is_null() && *merged != value {
+                let problem = "names the same group as another entry, which has a different value";
+                return Err(Invalid::field([field, typed.as_str()], problem));
+            }
+        }
+        Ok(self)
     }
 
     /// A patch that also removes each entry of `old` that this one omits from an object that it has.

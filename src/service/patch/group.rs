@@ -14,7 +14,7 @@ use super::{Document, Patch, PatchManager, creates, jid_of, user_key};
 use crate::groups::{
     DESCRIPTION_MAX, DISPLAY_NAME_MAX, MEMBER_MAX, check_name, check_sharing, details,
 };
-use crate::{AuditText, Caller, Invalid, ServiceError};
+use crate::{AuditText, Caller, Invalid, ServiceError, group_names};
 
 /// The settings and the members of a group.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
@@ -108,6 +108,8 @@ impl GroupDocument {
 }
 
 impl PatchManager {
+    /// Changes or creates the group with this [stored name](crate::groups::GroupManager::stored_name).
+    ///
     /// # Errors
     /// Those of `PATCH /hearth/v1/groups/{groupName}`.
     pub async fn patch_group(
@@ -119,6 +121,13 @@ impl PatchManager {
         let own = self.backend.domain();
         let stored = |state: &State| Some(GroupDocument::of(state.groups.get(name)?, own));
         let patch = self.with_removals(caller, patch, stored).await?;
+
+        let audiences = patch.entries(GroupDocument::GROUPS);
+        let state = group_names::state_for(&self.backend, caller, audiences).await?;
+        let group = state.groups.get(name);
+        let patch = patch.with_group_names(&state, |other| {
+            other == name || group.is_some_and(|group| group.sharing.with_groups.contains(other))
+        })?;
 
         let values = patch.apply(name, &GroupDocument::default())?;
         let members = self.members(caller, name, &patch, &values)?;
@@ -209,6 +218,7 @@ impl PatchManager {
             admins: with_role(Role::Admin),
             members: with_role(Role::Member),
             sharing: Some(values.sharing()).filter(|sharing| *sharing != Sharing::default()),
+            ..Definition::default()
         };
 
         let text =

@@ -124,6 +124,7 @@ fn whole_group(before: &State, after: &State, name: &str) -> Option<Command> {
         admins: changed_list(Role::Admin),
         members: changed_list(Role::Member),
         sharing: (new.sharing != old.sharing).then(|| new.sharing.clone()),
+        ..groups::Definition::default()
     };
     let name = name.to_owned();
     Some(Command::Groups(groups::Command::Update {

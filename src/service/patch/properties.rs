@@ -39,7 +39,10 @@ impl PatchManager {
         let mut values = Vec::new();
         for (key, value) in patch {
             let value = self.properties.validated_patch(&key, value)?;
-            let value = value.map(|value| self.properties.with_first_admin(&key, value));
+            let value = match value.map(|value| self.properties.with_first_admin(&key, value)) {
+                Some(value) => Some(self.properties.roles.checked(caller, &key, value).await?),
+                None => None,
+            };
             values.push((key, value));
         }
         self.set_properties(caller, values).await

@@ -20,7 +20,12 @@ impl PropertyManager {
         seen: &State,
         values: Values,
     ) -> Result<usize, ServiceError> {
-        let edits = self.validated_edits(seen, values)?;
+        let mut edits = self.validated_edits(seen, values)?;
+        for edit in &mut edits {
+            if let Some(value) = edit.new.take() {
+                edit.new = Some(self.roles.checked(caller, &edit.key, value).await?);
+            }
+        }
         self.save_edits(caller, edits).await
     }
 

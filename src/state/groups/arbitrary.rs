@@ -42,13 +42,16 @@ fn definition() -> impl Strategy<Value = Definition> {
     let description = option::of("[a-z]{0,3}".prop_map(Box::from));
     let jids = || option::of(vec(jid(), 0..4));
     let sharing = option::of(sharing());
-    (description, any::<bool>(), jids(), jids(), sharing).prop_map(
+    let shared = option::weighted(0.9, any::<bool>());
+    (description, shared, jids(), jids(), sharing).prop_map(
         |(description, shared, admins, members, sharing)| Definition {
             description,
-            shared,
+            shared: shared.unwrap_or_default(),
             admins,
             members,
             sharing,
+            keeps_shared: shared.is_none(),
+            allows_twin: false,
         },
     )
 }

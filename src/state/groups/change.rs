@@ -10,7 +10,7 @@ use super::digest::DigestCache;
 use super::index::MembershipDiff;
 use super::undeletion::memberships_ending;
 use super::{
-    Definition, Group, Groups, MAX_GROUP_SIZE, PresumedGroup, Role, SharedGroupChange,
+    Command, Definition, Group, Groups, MAX_GROUP_SIZE, PresumedGroup, Role, SharedGroupChange,
     memberships_unknown,
 };
 use crate::diff::difference;
@@ -20,6 +20,30 @@ use crate::{Context, Effect, Event, FormatRules, Output, Refusal};
 type Membership = OrdMap<BareJid, Role>;
 
 impl Groups {
+    /// Refuses a new name that differs from another group's only in letter case or surrounding spaces. The names of a
+    /// directory's groups are not Hearth's to refuse.
+    pub(super) fn check_no_new_twin(&self, command: &Command) -> Result<(), Refusal> {
+        let (names, old_name) = match command {
+            Command::Create { name, definition } if !definition.allows_twin => {
+                (std::slice::from_ref(name), None)
+            }
+            Command::Join { groups, .. } | Command::SetMemberships { groups, .. } => {
+                (groups.as_slice(), None)
+            }
+            Command::Rename([from, to]) if self.contains(from) => {
+                (std::slice::from_ref(to), Some(from.as_str()))
+            }
+            _ => return Ok(()),
+        };
+
+        let new_names = names.iter().filter(|name| !self.contains(name));
+        let mut twins = new_names.flat_map(|name| self.spellings(name));
+        match twins.find(|twin| Some(&**twin) != old_name) {
+            Some(twin) => Err(Refusal::GroupExists(twin.to_string())),
+            None => Ok(()),
+        }
+    }
+
     pub(super) fn create(&mut self, name: &str, definition: Definition) -> Result<Output, Refusal> {
         if self.contains(name) {
             return Err(Refusal::GroupExists(name.into()));
@@ -237,6 +261,8 @@ fn apply_definition(name: &str, old: &Group, definition: Definition) -> Result<G
         admins,
         members,
         sharing,
+        keeps_shared,
+        allows_twin: _,
     } = definition;
     let membership = if admins.is_none() && members.is_none() {
         old.members.clone()
@@ -248,7 +274,7 @@ fn apply_definition(name: &str, old: &Group, definition: Definition) -> Result<G
     }
     Ok(Group {
         description,
-        shared,
+        shared: if keeps_shared { old.shared } else { shared },
         sharing: sharing.unwrap_or_else(|| old.sharing.clone()),
         entry: old.entry.clone(),
         members: membership,

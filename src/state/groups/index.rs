@@ -5,6 +5,7 @@ use std::sync::Arc;
 use hearth_base::jid::BareJid;
 use imbl::OrdSet;
 use imbl::ordmap::DiffItem;
+use stringprep::tables::case_fold_for_nfkc;
 
 use super::Group;
 use crate::util::multimap::MultiMap;
@@ -24,8 +25,11 @@ pub(super) struct Index {
 }
 
 /// A group's name without letter case and surrounding spaces. Groups with the same folded name are called twins.
+///
+/// The case folding is that of RFC 3454. Unlike the standard library's, it is the same in every build, as a rule of the
+/// state machine has to be.
 pub fn fold_name(name: &str) -> String {
-    name.trim().to_lowercase()
+    name.trim().chars().flat_map(case_fold_for_nfkc).collect()
 }
 
 /// The users who joined and left a group, each sorted by JID.

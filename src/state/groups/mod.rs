@@ -143,6 +143,12 @@ pub struct Definition {
     /// See [`Group::sharing`]. `None` keeps the current settings.
     #[serde(with = "Since::<2>")]
     pub sharing: Option<Sharing>,
+    /// Whether `shared` is ignored, and the group stays as shared as it is.
+    #[serde(with = "Since::<8>")]
+    pub keeps_shared: bool,
+    /// Whether a new group may be the [twin](fold_name) of another. An import needs that for the twins of its source.
+    #[serde(with = "Since::<8>")]
+    pub allows_twin: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -321,6 +327,10 @@ impl Collection for Groups {
     }
 
     fn execute(&mut self, cx: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
+        if cx.rules().refuses_twin_groups() {
+            self.check_no_new_twin(&command)?;
+        }
+
         match command {
             Command::Create { name, definition } => self.create(&name, definition),
             Command::Update { name, definition } => self.update(cx.rules(), &name, definition),

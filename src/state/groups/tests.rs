@@ -35,7 +35,7 @@ fn definition(shared: bool, admins: &[&str], members: &[&str]) -> Definition {
         shared,
         admins: jids(admins),
         members: jids(members),
-        sharing: None,
+        ..Definition::default()
     }
 }
 

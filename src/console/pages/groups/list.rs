@@ -102,7 +102,7 @@ pub(crate) async fn create(call: &Call) -> Result<FormOutcome> {
     let name = call.form.get("name").to_owned();
     let group = GroupInput {
         description: Some(call.form.get("about").to_owned()),
-        shared: call.form.has("shared"),
+        shared: Some(call.form.has("shared")),
         sharing: Some(shared_groups::read(call)?),
         ..GroupInput::default()
     };

@@ -53,6 +53,14 @@ impl<'c> Membership<'c> {
     }
 
     pub(crate) async fn add(&self) -> Result<FormOutcome> {
+        // The viewer has confirmed a name without an account. It cannot join, but the group can list it.
+        let state = &self.call.state;
+        let name = self.user.local_user(self.call.service().domain());
+        if name.is_some_and(|name| !state.users.contains(&name)) {
+            let role = self.role_in(state).or(Some(Role::Member));
+            return self.set_role(Some(role_name(role))).await;
+        }
+
         let groups = &self.call.service().groups;
         let states = self.call.change(async |caller| {
             groups
@@ -82,19 +90,24 @@ impl<'c> Membership<'c> {
             user: BareJid::parse(text).map_err(|_| PageError::not_found("user", text))?,
         };
         call.check_undoable(role_name(this.role_in(&call.state)))?;
+        this.set_role(call.form.optional("role")).await
+    }
 
-        let own = call.service().domain();
+    async fn set_role(&self, role: Option<&str>) -> Result<FormOutcome> {
+        let service = self.call.service();
+        let own = service.domain();
         let patch = Patch::parse(
-            json!({ "members": { user_key(&this.user, own): call.form.optional("role") } }),
+            json!({ "members": { user_key(&self.user, own): role } }),
             own,
         )?;
-        let states = call.change(async |caller| {
-            call.service()
+
+        let states = self.call.change(async |caller| {
+            service
                 .patches
-                .patch_group(caller, &this.group, &patch)
+                .patch_group(caller, &self.group, &patch)
                 .await
         });
-        Ok(this.outcome(&states.await?))
+        Ok(self.outcome(&states.await?))
     }
 
     fn role_in(&self, state: &State) -> Option<Role> {

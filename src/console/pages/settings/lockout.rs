@@ -50,32 +50,13 @@ pub(super) async fn check(call: &Call, dry_run: &Caller) -> Result<()> {
 /// Checks a submitted value if it is the list of administrators.
 ///
 /// # Errors
-/// The list adds a JID without an account, whose future owner would become an administrator. Or it
-/// is the first list and omits `admin`, which the service would append to it.
+/// It is the first list and omits `admin`, which the service would append to it.
 pub(super) fn check_admin_list(call: &Call, key: &str, value: &str) -> Result<()> {
     if canonical_key(key) != ADMINS {
         return Ok(());
     }
-    let (state, domain) = (&call.state, call.service().domain());
-    let first = state.properties.first_admin(domain);
-    let mut known = parse_jids(state.properties.value(ADMINS).unwrap_or_default());
-    known.extend(first.clone());
+    let first = call.state.properties.first_admin(call.service().domain());
     let listed = parse_jids(value);
-    let has_account = |jid: &BareJid| {
-        let name = jid.local_user(domain);
-        name.is_some_and(|name| state.users.contains(name.as_str()))
-    };
-    let unknown: Vec<&str> = listed
-        .iter()
-        .filter(|jid| !known.contains(jid) && !has_account(jid))
-        .map(BareJid::as_str)
-        .collect();
-    if !unknown.is_empty() {
-        return Err(PageError::invalid(format!(
-            "Nothing was changed: there is no account for {}. Check the spelling, or create or sync the account before you make it an administrator.",
-            unknown.join(", ")
-        )));
-    }
     match first {
         Some(admin) if !listed.is_empty() && !listed.contains(&admin) => {
             Err(PageError::invalid(format!(

@@ -24,6 +24,8 @@ const LINES_PER_THREAD: usize = 2;
 /// A line that has passed its handler.
 enum Prepared {
     Commands(JobLine, Vec<Request>),
+    /// Its handler has read the state, which the lines before it can change, so it has to be sent again after them.
+    Dependent(JobLine),
     /// Its result depends on the lines before it, so it has not been sent yet.
     DryRun(JobLine),
     Failed(ApiError),
@@ -76,10 +78,17 @@ pub(crate) async fn read(call: &Call, upload: Upload, intake: &mut JobUpload<'_>
                 .await
                 .map(|()| Vec::new()),
             Prepared::Commands(line, requests) => {
-                if let Some(expected) = simulate(call, &simulation, &line, &requests).await? {
-                    intake.expect_error(number, expected);
-                }
+                simulate(call, &simulation, intake, (number, &line), &requests).await?;
                 Ok(requests)
+            }
+            Prepared::Dependent(line) => {
+                let (caller, recorder) = simulation.recording(&call.caller);
+                let sent = line.send(call, caller).await;
+                let requests = sent.map(|()| recorder.take());
+                if let Ok(requests) = &requests {
+                    simulate(call, &simulation, intake, (number, &line), requests).await?;
+                }
+                requests
             }
         };
         let requests = match requests {
@@ -114,25 +123,32 @@ async fn prepare(call: &Call, line: &[u8]) -> Prepared {
         Err(error) => return Prepared::Failed(error),
     };
     let (caller, recorder) = call.caller.recording();
-    match line.send(call, caller).await {
+    let sent = line.send(call, caller).await;
+    match sent {
+        _ if recorder.depends_on_state() => Prepared::Dependent(line),
         Ok(()) => Prepared::Commands(line, recorder.take()),
         Err(error) => Prepared::Failed(error),
     }
 }
 
-/// If the state is going to refuse the line, repeats it as a dry run to get its handler's error.
+/// Applies a line to the simulation. If the state is going to refuse it, repeats it as a dry run to get its handler's
+/// error.
 async fn simulate(
     call: &Call,
     simulation: &Simulation<'_>,
-    line: &JobLine,
+    intake: &mut JobUpload<'_>,
+    (number, line): (u64, &JobLine),
     requests: &[Request],
-) -> Result<Option<ExpectedError>> {
+) -> Result<()> {
     let before = simulation.fork();
     let Some(refusal) = simulation.apply(requests).await else {
-        return Ok(None);
+        return Ok(());
     };
+
     let error = line.send(call, before).await.err();
-    let error = error.filter(|error| error.kind.status().is_client_error());
-    let error = error.map(errors::of_line).transpose()?;
-    Ok(error.map(|error| ExpectedError { refusal, error }))
+    if let Some(error) = error.filter(|error| error.kind.status().is_client_error()) {
+        let error = errors::of_line(error)?;
+        intake.expect_error(number, ExpectedError { refusal, error });
+    }
+    Ok(())
 }

@@ -68,13 +68,17 @@ impl Drafter<'_> {
             self.translation.users(field, &mut fields)?;
         }
 
-        let mut patch = Patch::<D>::parse(fields, self.manager.backend.domain())?;
+        let before = json!(old);
+        let has_group =
+            |name: &str| D::GROUPS.is_some_and(|field| before[field].get(name).is_some());
+        let patch = Patch::<D>::parse(fields, self.manager.backend.domain())?;
+        let mut patch = patch.with_group_names(&self.state(), has_group)?;
         if self.options.prune {
             patch = patch.replacing_entries(old);
         }
 
         let new = patch.apply(&item.name, old)?;
-        Ok((patch_of(&differences(&json!(old), &json!(new))), new))
+        Ok((patch_of(&differences(&before, &json!(new))), new))
     }
 
     /// The caller that writes an item. A new one is created only if nobody else has done so meanwhile.

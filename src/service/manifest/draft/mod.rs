@@ -14,6 +14,7 @@ use hearth_actors::Transition;
 use hearth_base::jid::Localpart;
 use hearth_base::scopes::Area;
 use hearth_state::budget::Cost;
+use hearth_state::groups::fold_name;
 use hearth_state::services::label;
 use hearth_state::{Refusal, State};
 use serde_json::Value;
@@ -28,7 +29,7 @@ use crate::groups::truncated_list;
 use crate::patch::change::{Step, Stopped};
 use crate::shared_bookmarks::parse_room;
 use crate::suggestion::did_you_mean;
-use crate::{Caller, Invalid, ServiceError};
+use crate::{Caller, Invalid, ServiceError, group_names};
 
 /// How many errors are listed.
 const MAX_ERRORS: usize = 100;
@@ -91,8 +92,12 @@ struct Declared<'m> {
 
 impl Declared<'_> {
     fn is_deletion(&self) -> bool {
-        self.text.get().trim() == "null"
+        is_deletion(self.text)
     }
+}
+
+fn is_deletion(text: &RawValue) -> bool {
+    text.get().trim() == "null"
 }
 
 pub(super) struct Drafter<'d> {
@@ -235,12 +240,24 @@ impl<'d> Drafter<'d> {
 
     /// The items of a kind whose names are valid and distinct.
     fn declared<'m>(&mut self, manifest: &'m Manifest, kind: Kind) -> Vec<Declared<'m>> {
+        let state = self.state();
         let mut sources: BTreeMap<String, String> = BTreeMap::new();
         let mut declared = Vec::new();
 
         for (source, text) in manifest.section(kind).unwrap_or_default() {
-            let name = self.canonical_name(kind, &source.name).and_then(|name| {
-                match sources.insert(name.clone(), source.name.clone()) {
+            let name = match kind {
+                // A deletion needs the exact name.
+                Kind::Groups if !is_deletion(text) => group_names::respell(&state, &source.name),
+                _ => self.canonical_name(kind, &source.name),
+            };
+            let name = name.and_then(|name| {
+                let is_new_group =
+                    kind == Kind::Groups && !is_deletion(text) && !state.groups.contains(&name);
+                let key = match is_new_group {
+                    true => fold_name(&name),
+                    false => name.clone(),
+                };
+                match sources.insert(key, source.name.clone()) {
                     Some(other) => Err(Invalid::Request(format!(
                         "it is also declared as {other:?}"
                     ))),

@@ -8,9 +8,9 @@ use hearth_state::properties::{
 use hearth_state::{State, is_guarded_property};
 
 use super::{Declared, Drafter, Secrecy};
-use crate::ServiceError;
 use crate::manifest::{ItemError, ItemRef, Kind, is_secret_property};
 use crate::properties::{API_AUTH, AUDIT_DAYS, DOMAIN, FEED_DAYS, is_masked, warning};
+use crate::{Caller, ServiceError};
 
 /// Without these, a cluster would lose its directory, open up, or delete data that it is meant to keep.
 const NEVER_PRUNED: [&str; 10] = [
@@ -45,7 +45,14 @@ impl Drafter<'_> {
         let mut writes = self.prune_properties(&state, declared);
 
         for item in declared {
-            match self.new_value(&state, item) {
+            let value = match self.new_value(&state, item) {
+                Ok(Some(Some(value))) => {
+                    let checked = self.checked_roles(&state, &item.name, value).await;
+                    checked.map(|value| value.map(Some))
+                }
+                other => other,
+            };
+            match value {
                 Ok(None) => {}
                 Ok(Some(value)) => writes.push(Write {
                     source: item.source.clone(),
@@ -85,43 +92,34 @@ impl Drafter<'_> {
         }
 
         for write in writes.iter().filter(|write| write.value.is_some()) {
-            self.warn_of_access(&state, write);
+            if [API_AUTH.key, SHARED_SECRET].contains(&write.key.as_str()) {
+                self.warn(
+                    &write.source,
+                    "clients of the API, including this one, may need other credentials afterwards"
+                        .into(),
+                );
+            }
         }
     }
 
-    /// Warns of a value that gives access to somebody who does not exist yet, or takes it from the API's clients.
-    fn warn_of_access(&mut self, before: &State, write: &Write) {
-        let (after, own) = (self.state(), self.manager.backend.domain());
-        let (key, value) = (
-            write.key.as_str(),
-            write.value.as_deref().unwrap_or_default(),
-        );
+    /// The value to store. `None` if the stored one differs only in how it spells its groups.
+    async fn checked_roles(
+        &self,
+        state: &State,
+        key: &str,
+        declared: String,
+    ) -> Result<Option<String>, ServiceError> {
+        // The groups of the draft count as existing, but the permissions are those of the real caller.
+        let caller = Caller {
+            dry_run: self.drafting.dry_run.clone(),
+            recorder: None,
+            ..self.caller.clone()
+        };
+        let roles = &self.manager.properties.roles;
+        let value = roles.checked(&caller, key, declared.clone()).await?;
 
-        if key == ADMINS {
-            let known = BTreeSet::from_iter(before.properties.admins(own));
-            let added = after
-                .properties
-                .admins(own)
-                .filter(|jid| !known.contains(jid));
-            self.warn_of_missing_accounts(
-                &write.source,
-                &after,
-                added.filter_map(|jid| jid.local_user(own)),
-            );
-        } else if key == ADMIN_GROUP {
-            if !value.is_empty()
-                && !after.groups.contains(value)
-                && self.caller.has_scope(Kind::Groups.scope())
-            {
-                self.warn(&write.source, format!("there is no group {value:?}"));
-            }
-        } else if [API_AUTH.key, SHARED_SECRET].contains(&key) {
-            self.warn(
-                &write.source,
-                "clients of the API, including this one, may need other credentials afterwards"
-                    .into(),
-            );
-        }
+        let is_stored = value != declared && state.properties.value(key) == Some(value.as_str());
+        Ok((!is_stored).then_some(value))
     }
 
     fn prune_properties(&mut self, state: &State, declared: &[Declared]) -> Vec<Write> {

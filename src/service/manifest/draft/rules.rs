@@ -11,7 +11,7 @@ use serde_json::value::RawValue;
 use super::Drafter;
 use crate::backend::Request;
 use crate::communication_rules::{
-    check_rule, describe, parse_action, parse_party, party_name, unknown_room,
+    check_rule, describe, parse_action, parse_party, party_name, respell_party, unknown_room,
 };
 use crate::groups::truncated_list;
 use crate::manifest::{ItemError, ItemRef, Kind, RuleDocument};
@@ -90,7 +90,9 @@ impl Drafter<'_> {
                 own,
             )
         };
-        let (from, to) = (party("from")?, party("to")?);
+        let (mut from, mut to) = (party("from")?, party("to")?);
+        respell_party(state, &mut from)?;
+        respell_party(state, &mut to)?;
 
         let name = format!("{} to {}", party_name(&from, own), party_name(&to, own));
         let index = unmatched.get_mut(&name).and_then(VecDeque::pop_front);
