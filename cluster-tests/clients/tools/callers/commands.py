@@ -83,6 +83,7 @@ def rooms(hearth: Shell) -> None:
     hearth.json("room create-many --file -", stdin='{"chatRooms": [{"roomName": "coffee"}]}')
     hearth.both("room edit tea --subject Leaves --max-users=50")
     hearth.both("room list --type all")
+    hearth.both("user explain bob --room tea --to ann")
     hearth.both("room show tea --expand-groups")
 
     hearth.both(f"room affiliation set tea outcasts {jid('eve')}")

@@ -75,6 +75,7 @@ def continuous_backup(hearth: Shell) -> None:
     # A follower never ends, and begins with a base backup.
     for line in ("backup follow archive --keep-days=7", "backup follow second-archive --json"):
         hearth.plain(line, stop_after="stored a base backup")
+    hearth.both("backup list archive")
 
     position = {"cluster": hearth.get("/cluster")["clusterId"], "target": "s3://backups/chat", "archivedIndex": None}
     for follower in ("first", "second"):
@@ -86,13 +87,13 @@ def continuous_backup(hearth: Shell) -> None:
 
 
 def manifests(hearth: Shell) -> None:
-    hearth.plain("manifest export --only groups,rooms")
+    hearth.both("manifest export --only groups,rooms")
 
     hearth.prepare(file="chat.yaml", text="groups:\n  Drivers:\n    description: On the road\n")
     hearth.plain("manifest diff chat.yaml", status=8)
-    hearth.plain("manifest apply chat.yaml --dry-run")
+    hearth.both("manifest apply chat.yaml --dry-run")
     hearth.plain("manifest apply chat.yaml --prune --yes")
-    hearth.plain("manifest diff chat.yaml")
+    hearth.both("manifest diff chat.yaml")
 
 
 def local_commands(hearth: Shell) -> None:
@@ -123,7 +124,7 @@ def cluster(recorder: Recorder) -> None:
     hearth.both("cluster accept-tolerance")
     hearth.both("cluster report report.tar.gz --force")
 
-    for line in ("compact", "scrub", "losses", "accept-loss --yes", "retention", "confirm-retention --yes", "discard-unarchived --yes"):
+    for line in ("compact", "scrub", "losses", "accept-loss --yes", "retention", "confirm-retention --yes", "confirm-time --yes", "discard-unarchived --yes"):
         hearth.both(f"cluster {line}")
 
     first, second, third = (hearth.get("/cluster", node)["nodeId"] for node in range(3))
