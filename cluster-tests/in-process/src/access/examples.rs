@@ -161,7 +161,13 @@ fn a_new_description_neither_opens_a_room_nor_ends_its_archive() {
 
 #[test]
 fn a_carelessly_written_ban_holds_or_is_refused() {
-    let ban = |party| Affiliate("lobby", party, Rank::Outcast);
+    let ban = |party| {
+        let fields = RoomFields {
+            outcast: Some(party),
+            ..RoomFields::default()
+        };
+        WriteRoom("lobby", Method::Put, fields)
+    };
     check(&[
         careless(Slip::DottedUser, ban(Party::User("bob.roe"))),
         careless(Slip::MisspeltGroup, ban(Party::Group("Sales"))),
