@@ -2,20 +2,22 @@
 //!
 //! A purge deletes messages on all nodes, so it must depend neither on which node leads nor on one node's file:
 //!
-//! - A limit starts as the longest value among the members, where an omitted key has its default.
+//! - A limit starts as the longest value among the members, where an omitted key is no limit.
 //! - Any member's stated value lengthens it. It shortens only when all members state a shorter one.
 //! - After a restore or a recovery, it shortens only once an administrator has confirmed that.
+//!
+//! Formats 5 to 7 stored a default for an omitted key. Such a value stays only if every member that answers states it.
 //!
 //! Older formats store no limits. The first rule then applies each time, and a member whose value is unknown may
 //! keep everything.
 
 use std::fmt::Display;
 
-use hearth_base::config::Xmpp;
 use hearth_raft::Identity;
 use hearth_state::nodes::{ArchiveLimits, Retention, longest};
 use hearth_state::{FormatRules, State};
 use hearth_transport::cluster::SharedConfig;
+use uuid::Uuid;
 
 use crate::raft_group::RaftMember;
 use crate::{Cluster, Overview};
@@ -23,21 +25,18 @@ use crate::{Cluster, Overview};
 /// One limit. Zero, the default of `T`, is unlimited.
 struct Limit<T> {
     key: &'static str,
-    initial: T,
     stated: fn(&SharedConfig) -> Option<T>,
     stored: fn(ArchiveLimits) -> T,
 }
 
 const DAYS: Limit<u32> = Limit {
     key: "xmpp.archive_days",
-    initial: Xmpp::DEFAULT_ARCHIVE_DAYS,
     stated: |config| config.archive_days,
     stored: |limits| limits.days,
 };
 
 const MESSAGES: Limit<u64> = Limit {
     key: "xmpp.archive_messages",
-    initial: Xmpp::DEFAULT_ARCHIVE_MESSAGES,
     stated: |config| config.archive_messages,
     stored: |limits| limits.messages,
 };
@@ -49,10 +48,18 @@ impl<T: Copy + Default + Display + Ord> Limit<T> {
             .map(|stored| (self.stored)(stored.limits))
     }
 
+    /// The stored limit, unless it may be a default that nobody has chosen.
+    fn chosen(&self, overview: &Overview) -> Option<T> {
+        let is_known = overview.retention?.is_chosen.is_some();
+        let former_default = (self.stored)(ArchiveLimits::FORMER_DEFAULT);
+        self.current(overview)
+            .filter(|limit| is_known || *limit != former_default)
+    }
+
     fn requested(&self, overview: &Overview) -> T {
-        let current = self.current(overview);
+        let (current, chosen) = (self.current(overview), self.chosen(overview));
         longest(overview.members.iter().map(|member| match member.config() {
-            Some(config) => (self.stated)(config).or(current).unwrap_or(self.initial),
+            Some(config) => (self.stated)(config).or(chosen).unwrap_or_default(),
             None => current.unwrap_or_default(),
         }))
     }
@@ -81,7 +88,7 @@ impl<T: Copy + Default + Display + Ord> Limit<T> {
         let groups = overview.members_by(|config| Some((self.stated)(config)));
         if groups
             .keys()
-            .all(|value| value.unwrap_or(self.initial) == effective)
+            .all(|value| value.unwrap_or_default() == effective)
         {
             return None;
         }
@@ -125,10 +132,22 @@ impl Overview {
                 days: DAYS.requested(self),
                 messages: MESSAGES.requested(self),
             },
-            to_store: cluster.map(|cluster| Retention {
-                limits: effective,
-                cluster,
-            }),
+            to_store: cluster.map(|cluster| self.retention_to_store(effective, cluster)),
+        }
+    }
+
+    /// These limits as the cluster's format stores them.
+    pub fn retention_to_store(&self, limits: ArchiveLimits, cluster: Uuid) -> Retention {
+        let mut configs = self.members.iter().filter_map(|member| member.config());
+        let is_chosen = limits.days != 0
+            || configs.any(|config| config.archive_days.is_some())
+            || self.retention.and_then(|stored| stored.is_chosen) == Some(true);
+
+        let can_store = FormatRules::of(self.format).records_chosen_retention();
+        Retention {
+            limits,
+            cluster,
+            is_chosen: can_store.then_some(is_chosen),
         }
     }
 
@@ -199,7 +218,7 @@ impl Cluster {
 
 #[cfg(test)]
 mod tests {
-    use uuid::{Builder, Uuid};
+    use uuid::Builder;
 
     use super::*;
     use crate::health_report::tests::overview;
@@ -211,11 +230,9 @@ mod tests {
         let mut overview = overview(3, |_| ());
         overview.format = hearth_base::formats::NEWEST;
         overview.retention = stored.map(|days| Retention {
-            limits: ArchiveLimits {
-                days,
-                messages: MESSAGES.initial,
-            },
+            limits: ArchiveLimits { days, messages: 0 },
             cluster: overview.cluster,
+            is_chosen: Some(true),
         });
         for (member, days) in overview.members.iter_mut().zip(stated) {
             member.report.take_if(|_| days == DOWN);
@@ -229,13 +246,13 @@ mod tests {
     #[test]
     fn one_member_lengthens_a_limit_and_only_all_shorten_it() {
         for (stored, stated, days, is_finding) in [
-            (None, [OMITTED; 3], 365, false),
-            (None, [30, OMITTED, 30], 365, true),
+            (None, [OMITTED; 3], 0, false),
+            (None, [30, OMITTED, 30], 0, true),
             (None, [30, 0, 900], 0, true),
-            (Some(365), [365, OMITTED, DOWN], 365, false),
+            (Some(365), [365, OMITTED, DOWN], 365, true),
             (Some(30), [30, 60, DOWN], 60, true),
             (Some(30), [30, 30, OMITTED], 30, true),
-            (Some(0), [OMITTED; 3], 0, true),
+            (Some(0), [OMITTED; 3], 0, false),
             (Some(0), [30, 30, OMITTED], 0, true),
             (Some(90), [30, 30, DOWN], 90, true),
             (Some(90), [30, 30, 60], 60, true),
@@ -246,6 +263,34 @@ mod tests {
             let found = (plan.effective.days, overview.retention_finding().is_some());
             assert_eq!(found, (days, is_finding), "{stored:?} {stated:?}");
             assert_eq!(plan.to_store.map(|new| new.limits), Some(plan.effective));
+        }
+    }
+
+    #[test]
+    fn a_default_of_an_older_format_ends_unless_the_members_state_it() {
+        for (stored, stated, days) in [
+            (365, [OMITTED; 3], 0),
+            (365, [OMITTED, DOWN, OMITTED], 0),
+            (365, [365, 365, DOWN], 365),
+            (90, [OMITTED; 3], 90),
+        ] {
+            let mut overview = cluster(None, stated);
+            overview.retention = Some(Retention {
+                limits: ArchiveLimits {
+                    days: stored,
+                    ..ArchiveLimits::FORMER_DEFAULT
+                },
+                cluster: overview.cluster,
+                is_chosen: None,
+            });
+            let new = overview
+                .retention_plan()
+                .to_store
+                .map(|new| (new.limits, new.is_chosen));
+            assert_eq!(
+                new,
+                Some((ArchiveLimits { days, messages: 0 }, Some(days != 0)))
+            );
         }
     }
 
@@ -267,7 +312,7 @@ mod tests {
             (Some(90), 30, (90, 30)),
             (Some(90), 120, (120, 120)),
             (Some(0), OMITTED, (0, 0)),
-            (None, OMITTED, (0, 365)),
+            (None, 365, (0, 365)),
         ] {
             let mut overview = cluster(stored, [stated; 3]);
             overview.cluster = Builder::from_custom_bytes([1; 16]).into_uuid();

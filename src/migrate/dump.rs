@@ -2,8 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use hearth_base::clock::{DAY, Timestamp};
-use hearth_base::config::Xmpp;
+use hearth_base::clock::Timestamp;
 use hearth_service::import::line::Line;
 use hearth_state::audit::ImportId;
 
@@ -54,11 +53,10 @@ impl Dump {
             }
         };
 
-        let (mut report, messages) = match &contents {
+        let (report, messages) = match &contents {
             DumpContents::Openfire(openfire, _) => (openfire.report(), openfire.message_digest()),
             DumpContents::Accounts(accounts) => (accounts.report(), accounts.message_digest()),
         };
-        report_retention(&mut report, messages.oldest);
 
         // A cluster knows messages only by their position, so another order needs another id.
         let former_id = messages.digest();
@@ -101,22 +99,4 @@ impl Dump {
             DumpContents::Accounts(accounts) => accounts.emit(&self.path, wrap, sink),
         }
     }
-}
-
-/// Reports messages that are older than the default retention period of the archive.
-fn report_retention(report: &mut Report, oldest: Option<Timestamp>) {
-    let days = Xmpp::DEFAULT_ARCHIVE_DAYS;
-    let cutoff = Timestamp::now().earlier(DAY * days);
-    let Some(oldest) = oldest.filter(|oldest| *oldest < cutoff) else {
-        return;
-    };
-
-    let age = Timestamp::now()
-        .since_epoch()
-        .saturating_sub(oldest.since_epoch());
-    let age = age.as_secs().div_ceil(DAY.as_secs());
-    let reason = format!(
-        "are kept only if the property conversation.maxAge, or else archive_days in hearth.toml ({days} by default), covers them at the time of the import: the oldest needs {age}, and 0 keeps all"
-    );
-    report.record_loss(format!("messages older than {days} days"), reason);
 }

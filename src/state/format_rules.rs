@@ -383,6 +383,12 @@ since! {
     refuses_twin_groups,
     /// An update of a group can leave it as shared as it is.
     keeps_group_shared,
+    /// Every shorter retention of messages, files or audit entries is delayed, also without a record.
+    delays_every_shortening,
+    /// The stored limits of the archive are never defaults, and say whether a member has stated its days.
+    records_chosen_retention,
+    /// The files of a deleted account always pass to the server, and return when it is undeleted.
+    keeps_files_of_deleted_accounts,
 }
 
 #[cfg(test)]

@@ -180,7 +180,9 @@ def test_sessions_name_their_client_and_users_are_sorted_by_last_online(node, ad
 def test_sizes_and_durations_are_typed_in_ordinary_units(node, admin):
     page, size, days = "topic?name=files", "xmpp.upload.file.max", "xmpp.upload.days"
     for key, typed, value, shown in ((size, "1.5gb", 3 << 29, "1536 MB"), (size, "1000", 1000, "1000 bytes"), (days, "2 weeks", 14, "14 days")):
-        submit(admin, page, {key: typed})
+        answer = submit(admin, page, {key: typed})
+        if key == days:
+            confirm(admin, "topic", answer)
         assert (stored(node, key), admin.form(page)[key]) == (str(value), shown)
     for key, typed, reason in (
         (size, "1,000 MB", "is ambiguous"),
@@ -207,9 +209,9 @@ def test_every_way_to_shorten_the_retention_asks_first(node, admin):
     untouched = text(submit(admin, topic, {}))
     assert "Not set. Messages are kept" in untouched and "No setting was changed" in untouched
     assert "1 setting was saved" in text(submit(admin, topic, {MAX_AGE: "0"}))
-    for path, change in ((topic, {MAX_AGE: ""}), (single, {"value": "9"}), (single, {"do": "reset", "key": "conversation"})):
-        assert "Keep messages only" in text(submit(admin, path, change)) and stored(node, MAX_AGE) == "0"
+    for path, change in ((topic, {MAX_AGE: "9"}), (single, {"value": "9"}), ("setting?key=securityAudit.daystolive", {"value": "9"})):
+        assert "for 9 days instead of forever" in text(submit(admin, path, change)) and stored(node, MAX_AGE) == "0"
     question = submit(admin, topic, {MAX_AGE: "30 days", "conversation.messageArchiving": "false"})
     assert "2 settings were saved" in text(confirm(admin, "topic", question)) and stored(node, MAX_AGE) == "30"
     confirm(admin, "setting", submit(admin, single, {"value": "1 week"}))
-    assert stored(node, MAX_AGE) == "7"
+    assert stored(node, MAX_AGE) == "7" and node.api("GET", "/cluster/retention", own=True).json()["held"] is None

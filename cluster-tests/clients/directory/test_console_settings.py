@@ -198,11 +198,11 @@ def test_a_topic_is_saved_as_a_whole(nodes, admin):
     fields = admin.form("topic?name=files") | {"xmpp.upload.enabled": "false"}
     assert admin.post("topic", fields | {"xmpp.upload.days": "-3"}).status_code == 422
     assert stored(nodes[0], "xmpp.upload.enabled") is None
-    assert "2 settings were saved" in text(admin.post("topic", fields | {"xmpp.upload.days": "30"}, nodes[1]))
-    assert admin.post("topic", fields | {"id": "another tab", "xmpp.upload.days": "7"}).status_code == 409
-    assert stored(nodes[2], "xmpp.upload.days") == "30"
-    admin.post("topic", admin.form("topic?name=files") | {"xmpp.upload.days": ""})
-    assert stored(nodes[2], "xmpp.upload.days") is None
+    assert "2 settings were saved" in text(admin.post("topic", fields | {"xmpp.upload.file.max": "30"}, nodes[1]))
+    assert admin.post("topic", fields | {"id": "another tab", "xmpp.upload.file.max": "7"}).status_code == 409
+    assert stored(nodes[2], "xmpp.upload.file.max") == "30"
+    admin.post("topic", admin.form("topic?name=files") | {"xmpp.upload.file.max": ""})
+    assert stored(nodes[2], "xmpp.upload.file.max") is None
 
 
 def test_the_administrator_group_takes_effect(nodes, admin):

@@ -76,7 +76,7 @@ def test_every_node_serves_an_uploaded_file_also_after_its_message_is_retracted(
         assert (found.status, found.headers["Content-Type"], found.data) == (200, "image/png", PICTURE)
     assert files(nodes[2], username=ann) == [(ann, "très cool?.png", len(PICTURE))]
     succeeds(nodes[2].api("DELETE", f"/users/{ann}"))
-    assert https(nodes[2], "GET", url).status == 404
+    assert https(nodes[2], "GET", url).data == PICTURE
 
 
 def test_a_file_without_from_belongs_to_the_server_and_can_be_deleted(nodes):

@@ -192,6 +192,7 @@ def test_old_files_go_by_themselves():
     node = Node(LISTENER, environment=on_day(-40)).serving()
     create_user(node, "ann")
     assert node.api("POST", "/system/properties", json={"key": "xmpp.upload.days", "value": "30"}).status_code == 201
+    assert node.api("POST", "/cluster/retention/confirmation", own=True).ok
     old = put(node, People(), "ann", "old.jpg", b"old")
     node.environment |= on_day(-1)
     node.restart()

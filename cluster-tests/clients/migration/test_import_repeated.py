@@ -8,6 +8,7 @@ import pytest
 import requests
 
 from harness.browser import WebBrowser
+from harness.cli import cli_output
 from harness.cluster import start_cluster
 from harness.imports import EXTERNAL_USERS, ROOM, SERVICE, archive, compare, counts, group_jid, login, message, page
 from harness.node import DOMAIN, PASSWORD, Node
@@ -131,7 +132,8 @@ def test_erasure_reaches_both_copies_and_the_comparison_notices(empty, tmp_path,
 def test_retention_removes_late_messages_by_their_own_age(empty, tmp_path):
     past = dated([message("ann", "bob", "expired")], 400 * DAY) + dated([message("ann", "bob", "recent")])
     dump = import_in_two_runs(empty, tmp_path, past)
-    empty.restart()  # retention runs at the start
+    cli_output(empty, "property", "set", "conversation.maxAge", 365)
+    cli_output(empty, "cluster", "confirm-retention", "--yes")
     eventually(lambda: archive(empty, "bob") == ["recent"], "the expiry of the old message")
     assert archive(empty, "ann") == ["recent", "live"]
     status, kinds = compare(empty, dump)

@@ -48,7 +48,8 @@ def assert_returned(node):
 
 
 def test_an_interrupted_undeletion_from_an_encrypted_backup_continues_at_another_node(cleanup, tmp_path):
-    nodes = start_cluster(config=uploads.LISTENER)
+    # Only an older format deletes the files with their account, so that the backup has to supply them.
+    nodes = start_cluster(config=uploads.LISTENER + "[cluster]\nformat = 7\n")
     for node in nodes:
         cleanup.callback(node.kill)
     first, second = leader_and_follower(nodes)

@@ -15,7 +15,7 @@ from harness.faults.clock import Clock
 from harness.health import overview
 from harness.imports import EXTERNAL_USERS, message
 from harness.metrics import is_leader, metric
-from harness.node import OLD_0_4, Node, jid
+from harness.node import OLD, OLD_0_4, Node, jid
 from harness.openfire import run, write_dump
 from harness.rest import create_user
 from harness.waiting import eventually
@@ -53,8 +53,8 @@ def restart_as_leader(node, config):
     eventually(lambda: metric(node, 'hearth_worker_last_run_time_seconds{worker="archive-retention"}') > 0, "a purge")
 
 
-def warnings(node):
-    return " ".join(one["message"] for one in overview(node)["health"]["findings"] if one["check"] == "archive_retention")
+def warnings(node, check="archive_retention"):
+    return " ".join(one["message"] for one in overview(node)["health"]["findings"] if one["check"] == check)
 
 
 def kept(node):
@@ -81,12 +81,16 @@ def test_a_shorter_limit_applies_only_when_all_members_state_it(cleanup, tmp_pat
 
     third.halt()
     resume_with(third, shorter)
-    eventually(lambda: kept(first) == list(AGES)[1:], "the purge")
+    eventually(lambda: "will delete 1 message," in warnings(first, "pending_retention"), "the delay")
     eventually(lambda: not warnings(first), "the end of the finding")
+    assert kept(first) == list(AGES)
+
+    cli_output(second, "cluster", "confirm-retention", "--yes")
+    eventually(lambda: kept(first) == list(AGES)[1:], "the purge")
 
 
-@pytest.mark.parametrize(("before", "after"), [("", "[xmpp]\narchive_days = 365\n"), ("[cluster]\nformat = 4\n", "")], ids=["stored", "format 4"])
-def test_a_restored_cluster_deletes_more_only_after_a_confirmation(cleanup, tmp_path, before, after):
+@pytest.mark.parametrize("before", ["", "[cluster]\nformat = 4\n"], ids=["stored", "format 4"])
+def test_a_restored_cluster_deletes_more_only_after_a_confirmation(cleanup, tmp_path, before):
     node = Node(UNLIMITED + before).serving()
     cleanup.callback(node.kill)
     add_history(node, tmp_path)
@@ -94,9 +98,10 @@ def test_a_restored_cluster_deletes_more_only_after_a_confirmation(cleanup, tmp_
     node.halt()
     shutil.rmtree(node.data)
     run_cli(None, "restore", tmp_path / "backup", "--data-dir", node.data, check=True)
-    resume_with(node, after)
+    resume_with(node, "[xmpp]\narchive_days = 365\n")
 
-    assert run_cli(node, "cluster", "confirm-retention").returncode == 2
+    unconfirmed = run_cli(node, "cluster", "confirm-retention")
+    assert unconfirmed.returncode == 2 and "This deletes 1 message, 0 files and 0 audit entries" in unconfirmed.stderr
     cli_output(node, "cluster", "confirm-retention", "--dry-run")
     cli_output(node, "cluster", "compact")
     assert kept(node) == list(AGES)
@@ -107,6 +112,22 @@ def test_a_restored_cluster_deletes_more_only_after_a_confirmation(cleanup, tmp_
     cli_output(node, "cluster", "confirm-retention", "--yes")
     eventually(lambda: kept(node) == list(AGES)[1:], "the purge")
     assert "archive_days" not in warnings(node)
+
+
+@pytest.mark.needs("release")
+def test_the_default_limits_of_the_last_release_end_with_the_upgrade(cleanup):
+    node = Node(binary=OLD).serving()
+    cleanup.callback(node.kill)
+
+    def limits():
+        found = node.api("GET", "/cluster/retention", own=True).json()
+        return found["days"], found["messages"]
+
+    eventually(lambda: metric(node, 'hearth_worker_last_run_time_seconds{worker="archive-retention"}') > 0, "the stored limits")
+    assert limits() == (365, 100_000_000)
+    node.halt()
+    resume_with(node, "")
+    assert limits() == (0, 0) and not warnings(node)
 
 
 @pytest.mark.slow

@@ -72,10 +72,6 @@ impl Default for Xmpp {
 }
 
 impl Xmpp {
-    /// The retention with which a cluster starts if none is configured.
-    pub const DEFAULT_ARCHIVE_DAYS: u32 = 365;
-    /// The size of the archive with which a cluster starts if none is configured.
-    pub const DEFAULT_ARCHIVE_MESSAGES: u64 = 100_000_000;
     /// The port for STARTTLS if none is configured.
     pub const DEFAULT_LISTEN: SocketAddr =
         SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 5222);

@@ -218,10 +218,10 @@ checks! {
     /// The finding is raised within 10 seconds.
     ArchiveIndex = "archive_index", Warning, about Node by EachNode, impact CatchingUp,
         "Wait for the index, and send archive queries to another node meanwhile.";
-    /// Less than 10% of a data disk's space or inodes is free. The finding is critical when that is
-    /// less than both 1% and 1 GiB or 1,000 inodes, or when the cluster refuses new data.
+    /// Less than 10% of a data disk's space or inodes is free, or less than both 30% and 4 GiB. The finding is critical when
+    /// that is less than both 1% and 1 GiB or 1,000 inodes, or when the cluster refuses new data.
     DiskSpace = "disk_space", Warning, about Node by Status, impact None,
-        "Enlarge the disk, or free space outside the data directory.";
+        "Enlarge the disk, free space outside the data directory, or set a shorter retention.";
     /// Uploaded files take 80% of `xmpp.upload.total.max`.
     UploadSpace = "upload_space", Warning, about Cluster by Leader, impact None,
         "Raise `xmpp.upload.total.max`, or delete uploaded files.";
@@ -236,7 +236,7 @@ checks! {
     /// limit awaits confirmation after a restore or a recovery, or a member's values are unknown.
     ArchiveRetention = "archive_retention", Warning, about Cluster by Status, impact None,
         "Configure the same limits on all nodes. `hearth cluster retention` shows those that apply or await confirmation.";
-    /// A shorter retention will delete recorded messages. It applies seven days after it was set, or once it is confirmed.
+    /// A shorter retention will delete messages, files or audit entries. It applies seven days after it was set, or once it is confirmed.
     PendingRetention = "pending_retention", Warning, about Cluster by Leader, impact None,
         "If that is a mistake, set the longer retention again. Otherwise wait, or run `hearth cluster confirm-retention`.";
     /// A node uses 80% of the memory that its machine or container allows, or a part of its memory

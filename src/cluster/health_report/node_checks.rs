@@ -8,6 +8,8 @@ use crate::status::{MemberStatus, NodeReport};
 
 /// A disk is low on space when less than this percentage is free.
 const DISK_LOW_PERCENT: u64 = 10;
+/// So is a small disk below both this percentage and this many bytes. At a tenth, it would already refuse new data.
+const SMALL_DISK_LOW: (u64, u64) = (30, 4 << 30);
 /// A disk is critically full when its free space is below both this percentage and this many bytes.
 const DISK_CRITICAL: (u64, u64) = (1, 1 << 30);
 /// The same for its inodes.
@@ -48,18 +50,24 @@ pub(super) fn catching_up(member: &MemberStatus, report: &NodeReport) -> Option<
 }
 
 /// The free percentage of a disk's bytes or inodes and the severity, if they are low.
-fn shortage([free, total]: [u64; 2], critical: (u64, u64)) -> Option<(u64, Severity)> {
+fn shortage(
+    [free, total]: [u64; 2],
+    low: Option<(u64, u64)>,
+    critical: (u64, u64),
+) -> Option<(u64, Severity)> {
     let percent = u128::from(free) * 100;
     let percent = u64::try_from(percent.checked_div(total.into())?).ok()?;
-    let severity = match percent < critical.0 && free < critical.1 {
+    let is_below = |(min_percent, min_free): (u64, u64)| percent < min_percent && free < min_free;
+
+    let severity = match is_below(critical) {
         true => Severity::Critical,
         false => Severity::Warning,
     };
-    (percent < DISK_LOW_PERCENT).then_some((percent, severity))
+    (percent < DISK_LOW_PERCENT || low.is_some_and(is_below)).then_some((percent, severity))
 }
 
 fn disk_inodes(report: &NodeReport) -> Option<Finding> {
-    let (percent, severity) = shortage(report.inodes, INODES_CRITICAL)?;
+    let (percent, severity) = shortage(report.inodes, None, INODES_CRITICAL)?;
     let message = format!(
         "the disk is low on inodes, {percent}% ({}) free; a node stops when it cannot create files",
         report.inodes[0]
@@ -69,7 +77,7 @@ fn disk_inodes(report: &NodeReport) -> Option<Finding> {
 
 /// The finding about a node's disk, if it is low on space.
 pub fn disk_space(report: &NodeReport) -> Option<Finding> {
-    let (percent, severity) = shortage(report.disk, DISK_CRITICAL)?;
+    let (percent, severity) = shortage(report.disk, Some(SMALL_DISK_LOW), DISK_CRITICAL)?;
     let mebibytes = report.disk[0] >> 20;
     let message = format!(
         "low disk space, {percent}% ({mebibytes} MiB) free; a node stops when its disk is full"

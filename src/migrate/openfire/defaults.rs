@@ -20,7 +20,6 @@ const DEFAULTS: &[(&str, Source, &str)] = &[
     (ROOM_ARCHIVING, MONITORING_2_8, "true"),
     (ROOM_ARCHIVING, MONITORING, "false"),
     (METADATA_ARCHIVING, MONITORING, "true"),
-    ("conversation.maxAge", MONITORING, "0"),
     (AUTOMATIC_RULES, Some(("packetfilter", 0)), "true"),
     ("plugin.restapi.enabled", None, "false"),
     ("register.inband", None, "true"),

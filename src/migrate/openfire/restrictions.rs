@@ -56,7 +56,7 @@ const NOT_APPLIED: [(&str, When, Severity, &str); 7] = [
         ARCHIVE_MAX_AGE,
         IsNot("0"),
         Warning,
-        "is not applied, so messages may be kept longer or shorter than in Openfire: set this property in Hearth before the import",
+        "is not applied, so messages may be kept longer than in Openfire: set this property in Hearth",
     ),
 ];
 
@@ -114,10 +114,6 @@ impl Openfire {
             let reason =
                 "Hearth keeps no record of who talked to whom in chats that are not archived";
             self.report.record_loss(METADATA_ARCHIVING, reason);
-        }
-        if self.applied_default(ARCHIVE_MAX_AGE) == Some("0") {
-            let reason = "Openfire kept messages for ever, but Hearth's retention applies: to keep them, run hearth property set conversation.maxAge 0";
-            self.report.record_loss(ARCHIVE_MAX_AGE, reason);
         }
     }
 }

@@ -325,16 +325,36 @@ pub(crate) struct ArchiveRetention {
     pub requested_messages: u64,
     /// The limits that still apply because shorter ones are delayed; null if none are.
     pub held: Option<HeldRetention>,
+    /// What a confirmation deletes now.
+    pub deletes: RetentionDeletions,
 }
 
-/// The limits that protect the record from shorter ones. In each, 0 is no limit.
+/// The data that is beyond shorter limits, and within those that apply.
 #[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(inline)]
+pub(crate) struct RetentionDeletions {
+    /// The number of messages.
+    pub messages: u64,
+    /// The number of uploaded files.
+    pub files: u64,
+    /// The number of entries of the audit log.
+    pub audit_entries: u64,
+}
+
+/// The limits that apply while shorter ones are delayed. In each, 0 is no limit.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
 #[schemars(inline)] // OpenAPI 3.0 has no nullable reference
 pub(crate) struct HeldRetention {
     /// For how many days messages are kept.
     pub days: u32,
     /// How many messages are kept.
     pub messages: u64,
+    /// For how many days uploaded files are kept.
+    pub file_days: u32,
+    /// For how many days audit entries are kept.
+    pub audit_days: u32,
     /// When the shorter limits apply without a confirmation, except after a restore or a recovery.
     pub until: super::DateTime,
 }

@@ -17,8 +17,8 @@ use crate::bodies::cluster::{
     AcceptedTolerance, ArchiveRetention, ClusterHealth, ClusterMember, ClusterMembers,
     ClusterStatus, ClusterZone, Compaction, ConfirmedTime, FormatUpgrade, HealthFinding,
     HeldRetention, LeadershipTransfer, NodeAbsence, NodeDrain, NodeLink, NodeMaintenance,
-    NotificationRecipient, NotificationTest, SetAside, StateChecksum, UnarchivedMessages,
-    UpgradeBlocker, Worker,
+    NotificationRecipient, NotificationTest, RetentionDeletions, SetAside, StateChecksum,
+    UnarchivedMessages, UpgradeBlocker, Worker,
 };
 
 #[derive(Parameters)]
@@ -121,18 +121,19 @@ async fn compact(
 
 /// Read the limits of the message archive.
 ///
-/// The limits follow from `xmpp.archive_days` and `xmpp.archive_messages` in the configurations of all members. While
-/// there is a record (`conversation.recordAll`), a shorter retention is delayed for seven days, and `held` has the limits
-/// that apply meanwhile.
+/// The limits follow from `xmpp.archive_days` and `xmpp.archive_messages` in the configurations of all members. A shorter
+/// retention of messages, files or the audit log is delayed for seven days, however it was set. `held` has the limits that apply
+/// meanwhile, and `deletes` says what a confirmation would delete.
 #[endpoint(GET "/hearth/v1/cluster/retention", CLUSTERING)]
 async fn retention(call: &Call) -> Result<Json<ArchiveRetention>> {
     Ok(retention_response(call.service.retention.status().await?))
 }
 
-/// Confirm shorter archive limits.
+/// Confirm a shorter retention.
 ///
 /// Ends the delay of a shorter retention. After a restore or a recovery, it also applies `requestedDays` and
-/// `requestedMessages`. This **deletes the messages beyond the limits** within seconds. Only administrators can call it.
+/// `requestedMessages`. This **deletes the messages, files and audit entries beyond the limits** within seconds.
+/// `deletes` counts them, so read it first, from `GET /cluster/retention` or a dry run. Only administrators can call it.
 /// Unless a retention is delayed, it returns 503 while a member is down, or while the cluster writes a store format
 /// before 5.
 #[endpoint(POST "/hearth/v1/cluster/retention/confirmation", CLUSTERING)]
@@ -167,7 +168,12 @@ async fn discard_unarchived(call: &Call) -> Result<Json<UnarchivedMessages>> {
     Ok(Json(UnarchivedMessages { messages }))
 }
 
-fn retention_response(RetentionStatus { plan, hold }: RetentionStatus) -> Json<ArchiveRetention> {
+fn retention_response(status: RetentionStatus) -> Json<ArchiveRetention> {
+    let RetentionStatus {
+        plan,
+        hold,
+        deletes,
+    } = status;
     Json(ArchiveRetention {
         days: plan.effective.days,
         messages: plan.effective.messages,
@@ -177,8 +183,15 @@ fn retention_response(RetentionStatus { plan, hold }: RetentionStatus) -> Json<A
         held: hold.map(|hold| HeldRetention {
             days: hold.limits.days,
             messages: hold.limits.messages,
+            file_days: hold.limits.file_days,
+            audit_days: hold.limits.audit_days,
             until: DateTime(hold.until),
         }),
+        deletes: RetentionDeletions {
+            messages: deletes.messages,
+            files: deletes.files,
+            audit_entries: deletes.audit_entries,
+        },
     })
 }
 

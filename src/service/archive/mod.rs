@@ -64,7 +64,6 @@ pub(crate) use self::presenter::Presenter;
 pub use self::presenter::{ChatMessage, ChatType, Reaction};
 use self::reader::Reader;
 pub(crate) use self::resolver::Resolver;
-pub(crate) use self::retention::{requested_limits, retention_days};
 pub(crate) use self::stored::{Author, Stored};
 pub use self::text::TextFilter;
 pub(crate) use self::verify::ExpectedMessage;

@@ -8,15 +8,16 @@ use std::time::Duration;
 
 use hearth_base::clock::{DAY, Timestamp};
 use hearth_state::messages::{Command as Messages, Erasure, MAX_ERASURES_PER_COMMAND, Segment};
-use hearth_state::nodes::ArchiveLimits;
+use hearth_state::nodes::RetentionLimits;
 use hearth_state::{Command, State};
 use hearth_store::{Keyspace, TableReader};
 
 use super::ArchiveManager;
 use super::record::decode;
 use super::timeline::Timeline;
+use crate::ServiceError;
 use crate::backend::Request;
-use crate::{Backend, ServiceError};
+use crate::retention::limits_in_force;
 
 /// For how long an unlisted message stays in the message feed.
 const UNLISTED_RETENTION: Duration = DAY;
@@ -36,26 +37,8 @@ fn is_stored_backfill(state: &State, id: u64) -> bool {
     state.messages.backfill.contains(id) && !state.messages.erased.contains(id)
 }
 
-/// The limits that are set, given the `configured` ones.
-pub(crate) fn requested_limits(state: &State, configured: ArchiveLimits) -> ArchiveLimits {
-    let max_age = state.properties.max_age();
-    configured.with_max_age(max_age.filter(|_| state.rules().has_archiving_policy()))
-}
-
-/// The limits that apply. They are longer than the requested ones while those are delayed.
-fn effective_limits(state: &State, configured: ArchiveLimits) -> ArchiveLimits {
-    let requested = requested_limits(state, configured);
-    let hold = state.messages.retention_hold();
-    hold.map_or(requested, |hold| hold.limits.longest(requested))
-}
-
-/// See [`ArchiveManager::retention_days`].
-pub(crate) fn retention_days(backend: &Backend, state: &State) -> u32 {
-    effective_limits(state, backend.cluster.archive_limits(state)).days
-}
-
 /// The first message that a limit on their number keeps.
-fn first_within(archived: &Range<u64>, limits: ArchiveLimits) -> u64 {
+fn first_within(archived: &Range<u64>, limits: RetentionLimits) -> u64 {
     match limits.messages {
         0 => archived.start,
         max => archived.end.saturating_sub(max),
@@ -78,33 +61,22 @@ impl ArchiveManager {
 
     /// [`Self::retention_days`] with the properties of this state.
     pub fn retention_days_in(&self, state: &State) -> u32 {
-        retention_days(&self.backend, state)
+        limits_in_force(&self.backend, state).days
     }
 
-    /// [`Self::retention_days_in`], once a shorter retention is no longer delayed.
-    pub fn requested_days_in(&self, state: &State) -> u32 {
-        requested_limits(state, self.backend.cluster.archive_limits(state)).days
-    }
-
-    /// How many messages the requested limits delete at the time `at`, and the held ones would keep.
+    /// How many messages the `new` limits delete at the time `at`, and the `old` ones keep.
     ///
     /// # Errors
     /// The disk failed.
-    pub(crate) async fn count_held(
+    pub(crate) async fn count_shortened(
         &self,
         state: &Arc<State>,
+        [old, new]: [RetentionLimits; 2],
         at: Timestamp,
     ) -> Result<u64, ServiceError> {
-        let configured = self.backend.cluster.archive_limits(state);
-        let limits = [
-            requested_limits(state, configured),
-            effective_limits(state, configured),
-        ];
-
         self.find(state, move |table, state| {
-            let [requested, effective] =
-                limits.map(|limits| count_expired(table, state, limits, at));
-            Ok(requested?.saturating_sub(effective?))
+            let [old, new] = [old, new].map(|limits| count_expired(table, state, limits, at));
+            Ok(new?.saturating_sub(old?))
         })
         .await
     }
@@ -121,7 +93,7 @@ impl ArchiveManager {
     pub(crate) async fn purge(
         &self,
         state: &Arc<State>,
-        limits: ArchiveLimits,
+        limits: RetentionLimits,
         now: Timestamp,
     ) -> Result<(), ServiceError> {
         let expired = self.expired(state, limits, now).await?;
@@ -192,13 +164,12 @@ impl ArchiveManager {
     async fn expired(
         &self,
         state: &Arc<State>,
-        limits: ArchiveLimits,
+        limits: RetentionLimits,
         now: Timestamp,
     ) -> Result<Expired, ServiceError> {
-        let effective = effective_limits(state, limits);
-        let cutoff = days_before(now, effective.days);
-        let delivery_cutoff = cutoff.min(days_before(now, limits.days));
-        let over_limit_end = first_within(&state.messages.archived(), effective);
+        let cutoff = days_before(now, limits.days);
+        let delivery_cutoff = days_before(now, limits.undelivered_days);
+        let over_limit_end = first_within(&state.messages.archived(), limits);
         let (expired_end, backfilled, undelivered) = self
             .find(state, move |table, state| {
                 let (end, backfilled) = find_expired(table, state, cutoff)?;
@@ -300,7 +271,7 @@ fn needed_by_rooms(
 fn count_expired(
     table: &dyn TableReader,
     state: &State,
-    limits: ArchiveLimits,
+    limits: RetentionLimits,
     at: Timestamp,
 ) -> io::Result<u64> {
     let retained = state.messages.retained();
@@ -317,13 +288,17 @@ fn count_expired(
             .take_while(|id| *id < ids.end);
         ids.end.saturating_sub(ids.start) - erased.count() as u64
     };
+    // These have left the archives already, and are stored only for their recipients.
+    let (overdue_end, _) = find_expired(table, state, days_before(at, limits.undelivered_days))?;
+    let overdue = state.undelivered(0..overdue_end.min(retained.start)).len() as u64;
+
     let later = backfilled
         .into_iter()
         .map(|segment| segment.ids.start.max(end)..segment.ids.end);
-    Ok(later
+    let archived = later
         .chain(std::iter::once(retained.start..end))
-        .map(stored)
-        .sum())
+        .map(stored);
+    Ok(overdue + archived.sum::<u64>())
 }
 
 /// The id before which all regular messages have expired, and the expired backfilled segments.

@@ -1,10 +1,11 @@
 //! Audit log retention: expires old entries if a system property sets a retention period.
 
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 
 use hearth_base::clock::{DAY_MS, Timestamp};
 use hearth_state::audit::{Audit, Command as Audited, Link};
-use hearth_state::{Command, Item, Precondition, Tags};
+use hearth_state::{Command, Item, Precondition, State, Tags};
 use hearth_store::{Keyspace, TableReader};
 
 use super::AuditManager;
@@ -12,6 +13,7 @@ use super::{AuditError, MAX_CLOCK_SKEW_MS, chunk, damaged, newest};
 use crate::ServiceError;
 use crate::backend::Request;
 use crate::properties::AUDIT_DAYS;
+use crate::retention::limits_in_force;
 
 impl AuditManager {
     /// Expires the entries that are older than the retention period at this time.
@@ -21,12 +23,10 @@ impl AuditManager {
     pub(crate) async fn expire(&self, at: Timestamp) -> Result<(), ServiceError> {
         let _pin = self.backend.backups.pause_deletions();
         let state = self.backend.local();
-        let days = i64::from(AUDIT_DAYS.get(&state));
-        if days <= 0 {
+        let Some(before) = cutoff(at, limits_in_force(&self.backend, &state).audit_days) else {
             return Ok(());
-        }
+        };
 
-        let before = at.0.saturating_sub(days.saturating_mul(DAY_MS));
         let table = self.backend.tables.clone();
         let audit = state.audit.clone();
         let find = move || last_before(&*table, &audit, before, Timestamp::now());
@@ -53,6 +53,40 @@ impl AuditManager {
         tracing::info!(upto = upto.id, "old audit entries have expired");
         Ok(())
     }
+
+    /// How many entries a retention of `new` days deletes at the time `at`, and one of `old` days keeps.
+    ///
+    /// # Errors
+    /// The log cannot be read.
+    pub(crate) async fn count_shortened(
+        &self,
+        state: &State,
+        [old, new]: [u32; 2],
+        at: Timestamp,
+    ) -> Result<u64, ServiceError> {
+        let (_pin, ids) = self.pin_entries(state);
+        let table = Arc::clone(&self.backend.tables);
+        let last_expired = move |days| match cutoff(at, days) {
+            Some(before) => newest(
+                &*table,
+                ids.clone(),
+                Some(before.saturating_sub(MAX_CLOCK_SKEW_MS)),
+            ),
+            None => Ok(ids.start.saturating_sub(1)),
+        };
+
+        let count =
+            move || Ok::<_, AuditError>(last_expired(new)?.saturating_sub(last_expired(old)?));
+        let count = tokio::task::spawn_blocking(count).await;
+        count
+            .map_err(ServiceError::internal)?
+            .map_err(ServiceError::internal)
+    }
+}
+
+/// Entries up to the returned time are older than `days` at the time `at`. 0 is no limit.
+fn cutoff(at: Timestamp, days: u32) -> Option<i64> {
+    (days > 0).then(|| at.0.saturating_sub(i64::from(days) * DAY_MS))
 }
 
 /// The newest entry from before that time. The next entry must chain to it, since the remaining

@@ -19,6 +19,7 @@ use hearth_base::clock::{DAY, Timestamp};
 use hearth_base::jid::Domain;
 pub use hearth_cluster::StoreFileError;
 use hearth_state::files::{Command as Change, File, FileId, Limits};
+use hearth_state::nodes::RetentionLimits;
 use hearth_state::{Command, Refusal, Reply, State};
 pub use hearth_store::ReceiveError;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -30,9 +31,9 @@ pub(crate) use upload::Uploads;
 use super::properties::catalog;
 use super::{AuditText, Caller, ServiceError};
 use crate::Backend;
-use crate::archive::retention_days;
 use crate::backend::Request;
 use crate::domains::upload_service;
+use crate::retention::{limits_in_force, requested_limits};
 
 /// The longest media type (RFC 6838).
 const MEDIA_TYPE_MAX: usize = 255;
@@ -112,26 +113,40 @@ pub fn list_files(
     files
 }
 
-/// When a file is removed, if messages are kept for `message_days`. `None` is never.
+/// When a file is removed under these limits. `None` is never.
 pub(crate) fn expiry(
     state: &State,
-    message_days: u32,
+    limits: RetentionLimits,
     (number, file): (u64, &File),
 ) -> Option<Timestamp> {
     let days = state
         .messages
-        .file_days(number, catalog::UPLOAD_DAYS.get(state), message_days)?;
+        .file_days(number, limits.file_days, limits.days)?;
     Some(file.uploaded.later(DAY * days))
+}
+
+/// The numbers of the files that are beyond these limits at the time `at`.
+pub(crate) fn expired(
+    state: &State,
+    limits: RetentionLimits,
+    at: Timestamp,
+) -> impl Iterator<Item = u64> {
+    let files = state.files.iter();
+    let old = files.filter(move |(number, file)| {
+        expiry(state, limits, (*number, file)).is_some_and(|end| end < at)
+    });
+    old.map(|(number, _)| number)
 }
 
 /// The health warning for new files that are not kept for as long as an administrator wants messages to be.
 pub(crate) fn retention_warning(backend: &Backend, state: &State) -> Option<String> {
+    let limits = requested_limits(state, backend.cluster.archive_limits(state));
+    let messages = limits.days;
     let is_chosen =
         catalog::ARCHIVE_MAX_AGE.get(state).is_some() || state.nodes.has_chosen_retention();
-    let messages = retention_days(backend, state);
     let files = state
         .messages
-        .file_days(state.index + 1, catalog::UPLOAD_DAYS.get(state), messages)
+        .file_days(state.index + 1, limits.file_days, messages)
         .unwrap_or(0);
     let period = |days| match days {
         0 => "forever".to_owned(),
@@ -159,7 +174,7 @@ fn space_available_at(backend: &Backend, state: &State, size: u64) -> Option<Tim
         excess = excess.saturating_sub(file.size);
         excess == 0
     });
-    enough.and_then(|(number, file)| expiry(state, retention_days(backend, state), (number, file)))
+    enough.and_then(|(number, file)| expiry(state, limits_in_force(backend, state), (number, file)))
 }
 
 /// Grants upload slots, and stores, reads and removes files.
@@ -239,12 +254,8 @@ impl FileManager {
     /// The cluster is unavailable.
     pub(super) async fn expire_files(&self, now: Timestamp) -> Result<(), ServiceError> {
         let state = self.backend.local();
-        let days = retention_days(&self.backend, &state);
-        let old = state.files.iter();
-        let old = old.filter(|(number, file)| {
-            expiry(&state, days, (*number, file)).is_some_and(|at| at < now)
-        });
-        let old: Vec<u64> = old.map(|(number, _)| number).collect();
+        let limits = limits_in_force(&self.backend, &state);
+        let old: Vec<u64> = expired(&state, limits, now).collect();
         for batch in old.chunks(REMOVAL_BATCH_SIZE) {
             let remove = Command::Files(Change::Remove(batch.to_vec()));
             self.backend.execute(Request::as_node(remove)).await?;

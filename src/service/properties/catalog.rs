@@ -102,7 +102,7 @@ properties! {
     /// Whether the compliance search keeps all messages and attachments until the retention ends, even if they are retracted or not archived.
     RECORD_ALL: Flag = stored::RECORD_ALL, Flag::new(false);
     /// Days to keep audit log entries; 0 keeps them forever.
-    AUDIT_DAYS: Integer<u32> = "securityAudit.daystolive", days(0);
+    AUDIT_DAYS: Integer<u32> = stored::AUDIT_DAYS, days(0);
     /// Days to keep entries of the change feed; -1 is unlimited.
     FEED_DAYS: Integer<i64> = "hearth.changes.days", or_unlimited(7);
     /// The maximum number of entries in the change feed; -1 is unlimited.
@@ -291,7 +291,7 @@ properties! {
     /// The maximum total size of all uploaded files, in bytes.
     UPLOAD_MAX_TOTAL: Integer<u64> = "xmpp.upload.total.max", max_bytes(10 << 30);
     /// Days to keep uploaded files; 0 keeps them forever. While a retention is set for messages, only administrators can change it.
-    UPLOAD_DAYS: Integer<u32> = stored::UPLOAD_DAYS, days(365);
+    UPLOAD_DAYS: Integer<u32> = stored::UPLOAD_DAYS, days(0);
     /// The URIs of STUN and TURN servers for calls, such as turn:relay.example.org:3478.
     RELAY_SERVERS: List = "xmpp.relay.servers", List::new("", checks::relay_uri);
     /// The secret shared with the TURN servers (static-auth-secret in coturn).

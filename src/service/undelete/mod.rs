@@ -168,7 +168,7 @@ impl Undeleter {
         Planner {
             state,
             history,
-            retention_days: crate::archive::retention_days(&self.backend, state),
+            retention: crate::retention::limits_in_force(&self.backend, state),
             domain: self.backend.domain(),
         }
     }

@@ -8,6 +8,7 @@ use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Domain};
 use hearth_state::State;
 use hearth_state::files::File;
+use hearth_state::nodes::RetentionLimits;
 use hearth_state::undeletions::{Account, Digest, Link, Name, Object, Undeletion};
 use hearth_state::users::EntryId;
 
@@ -27,7 +28,7 @@ pub(super) struct Planner<'p> {
     pub history: &'p History,
     pub domain: &'p Domain,
     /// For how long messages are kept.
-    pub retention_days: u32,
+    pub retention: RetentionLimits,
 }
 
 impl Planner<'_> {
@@ -98,7 +99,7 @@ impl Planner<'_> {
     }
 
     pub(super) fn survey_file(&self, number: u64, file: &File) -> Outcome {
-        let expiry = files::expiry(self.state, self.retention_days, (number, file));
+        let expiry = files::expiry(self.state, self.retention, (number, file));
         if self.state.files.with_id(&file.id).is_some() && self.state.files.orphan(file).is_none() {
             Status::Present.into()
         } else if self.history.removed_files.contains(&Digest::file(&file.id))

@@ -27,7 +27,7 @@ use crate::jobs::Progress;
 use crate::known_networks::Principal;
 use crate::logins::TokenHash;
 use crate::messages::{Message, MessageLocation};
-use crate::nodes::ArchiveLimits;
+use crate::nodes::{ArchiveLimits, RetentionLimits, RetentionProperties};
 use crate::permissions::Permissions;
 use crate::pubsub::{Host, Revision, Split};
 use crate::reach::Reach;
@@ -353,12 +353,17 @@ pub enum Effect {
         user: Localpart,
         recorded_end: u64,
     },
-    /// The old and the new value of `conversation.maxAge`.
-    MaxAgeChanged([Option<u32>; 2]),
+    /// The files of a deleted account pass to the server, until the account is undeleted.
+    FilesKept {
+        user: Localpart,
+        created: Timestamp,
+    },
+    /// The old and the new properties that limit the age of data.
+    RetentionPropertiesChanged([RetentionProperties; 2]),
     /// The old and the new limits that the members have agreed on.
     ArchiveLimitsChanged([ArchiveLimits; 2]),
     /// The old and the new limits that follow from both of those.
-    RetentionChanged([ArchiveLimits; 2]),
+    RetentionChanged([RetentionLimits; 2]),
 }
 
 impl Effect {
@@ -482,7 +487,7 @@ impl Effect {
                 Undeletions,
                 Audit,
             ],
-            Self::MaxAgeChanged(_) => &[Nodes],
+            Self::RetentionPropertiesChanged(_) => &[Nodes],
             Self::FormatRaised { .. } => &[
                 Properties,
                 Changes,
@@ -524,7 +529,7 @@ impl Effect {
             | Self::SubscriptionCancelled(_)
             | Self::ComponentMessagesAccepted { .. } => &[Components],
             Self::ForRemoteServer(_) => &[Federation],
-            Self::FilesOrphaned { .. } => &[Files],
+            Self::FilesOrphaned { .. } | Self::FilesKept { .. } => &[Files],
             Self::Audited(_) | Self::Journaled(_) => &[Audit],
             Self::UsersCreated(_) | Self::FullNamesChanged(_) => &[Groups],
             Self::PublicGroupsSeen(_) => &[Rosters],

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use data_encoding::HEXLOWER;
 use hearth_base::clock::{DAY, Timestamp};
 use hearth_base::formats::Since;
-use hearth_base::jid::{Domain, Localpart};
+use hearth_base::jid::{BareJid, Domain, Localpart};
 use imbl::OrdMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
@@ -160,6 +160,29 @@ pub struct Upload {
     pub limits: Limits,
 }
 
+/// A deleted account. The time of its creation tells it from other holders of its name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+struct FormerOwner {
+    name: Digest,
+    created: Timestamp,
+}
+
+impl FormerOwner {
+    fn new(cx: &Context, name: &Localpart, created: Timestamp) -> Self {
+        let name = Digest::user(&BareJid::new(Some(name), &cx.domain));
+        Self { name, created }
+    }
+}
+
+/// A file in a snapshot.
+#[derive(Serialize, Deserialize)]
+struct Record {
+    number: u64,
+    file: Arc<File>,
+    #[serde(with = "Since::<8>")]
+    former_owner: Option<FormerOwner>,
+}
+
 /// All uploaded files. A file's number comes from [`Context::new_id`], so newer files have greater
 /// numbers.
 #[derive(Clone, Debug, Default)]
@@ -167,6 +190,9 @@ pub struct Files {
     by_number: OrdMap<u64, Arc<File>>,
     by_id: OrdMap<FileId, u64>,
     by_owner: MultiMap<Owner, u64>,
+    /// Who has left a file to the server. It returns with that account, so that an erasure finds it.
+    former_owners: OrdMap<u64, FormerOwner>,
+    by_former_owner: MultiMap<FormerOwner, u64>,
     bytes: u64,
 }
 
@@ -265,7 +291,33 @@ impl Files {
         self.bytes = self.bytes.saturating_sub(file.size);
         self.by_id.remove(&file.id);
         self.by_owner.remove(&file.owner, &number);
+        if let Some(former_owner) = self.former_owners.remove(&number) {
+            self.by_former_owner.remove(&former_owner, &number);
+        }
         Some(file)
+    }
+
+    fn set_former_owner(&mut self, number: u64, former_owner: FormerOwner) {
+        self.former_owners.insert(number, former_owner);
+        self.by_former_owner.insert(former_owner, number);
+    }
+
+    /// Passes the files of a deleted account to the server, because others have links to them.
+    fn keep(&mut self, cx: &Context, user: Localpart, created: Timestamp) {
+        let former_owner = FormerOwner::new(cx, &user, created);
+        let files = self.take(user);
+        for (number, _) in &files {
+            self.set_former_owner(*number, former_owner);
+        }
+        self.give(files, &Owner::Domain(cx.domain.clone()));
+    }
+
+    /// Reverses [`Self::keep`].
+    fn give_back(&mut self, cx: &Context, user: &Localpart, created: Timestamp) {
+        let former_owner = FormerOwner::new(cx, user, created);
+        let numbers = self.by_former_owner.get(&former_owner).copied().collect();
+        let files = self.take_numbers(numbers);
+        self.give(files, &Owner::User(user.clone()));
     }
 
     fn give(&mut self, files: Vec<(u64, Arc<File>)>, owner: &Owner) {
@@ -275,15 +327,21 @@ impl Files {
         }
     }
 
-    /// The number of this file of a user, if it has passed to the server with the deletion of the account.
+    /// The number of this file of a user, if it has passed to the server before format 8, and so does not return with
+    /// the account.
     pub fn orphan(&self, file: &File) -> Option<u64> {
         let number = *self.by_id.get(&file.id)?;
-        (file.owner.user().is_some() && self.get(number)?.owner.user().is_none()).then_some(number)
+        let has_passed = file.owner.user().is_some() && self.get(number)?.owner.user().is_none();
+        (has_passed && !self.former_owners.contains_key(&number)).then_some(number)
     }
 
     /// Removes and returns all files of a user.
     fn take(&mut self, user: Localpart) -> Vec<(u64, Arc<File>)> {
         let numbers: Vec<u64> = self.by_owner.get(&Owner::User(user)).copied().collect();
+        self.take_numbers(numbers)
+    }
+
+    fn take_numbers(&mut self, numbers: Vec<u64>) -> Vec<(u64, Arc<File>)> {
         let taken = numbers.into_iter();
         let taken = taken.filter_map(|number| Some((number, self.remove(number)?)));
         taken.collect()
@@ -341,6 +399,9 @@ impl Collection for Files {
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         match effect {
             Effect::Undeleted(new) => {
+                if let Some(account) = new.account() {
+                    self.give_back(cx, &account.name, account.user.created);
+                }
                 if let Object::File(file) = &new.object
                     && let Some(number) = self.orphan(file)
                 {
@@ -358,6 +419,7 @@ impl Collection for Files {
                 }
             }
             Effect::UserDeleted(name) if !cx.rules().has_recording() => drop(self.take(name)),
+            Effect::FilesKept { user, created } => self.keep(cx, user, created),
             Effect::FilesOrphaned { user, recorded_end } => {
                 let mut files = self.take(user);
                 files.retain(|(number, _)| *number < recorded_end);
@@ -373,12 +435,21 @@ impl Collection for Files {
     }
 
     fn records(&self) -> Records<'_> {
-        Box::new(self.by_number.iter().map(|entry| encoding::record(&entry)))
+        Box::new(self.iter().map(|(number, file)| {
+            encoding::record(&Record {
+                number,
+                file: Arc::clone(file),
+                former_owner: self.former_owners.get(&number).copied(),
+            })
+        }))
     }
 
     fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
-        let (number, file) = encoding::decode(record)?;
-        self.insert(number, file);
+        let record: Record = encoding::decode(record)?;
+        self.insert(record.number, record.file);
+        if let Some(former_owner) = record.former_owner {
+            self.set_former_owner(record.number, former_owner);
+        }
         Ok(())
     }
 }

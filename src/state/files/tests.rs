@@ -44,9 +44,9 @@ fn files_follow_their_owner() {
     assert_eq!(owners(&world), [("anna", 10), ("bob", 20)]);
     assert_eq!(world.state.files.of(&Owner::User(name("anna"))).count(), 1);
     world.apply(users::Command::Delete(name("anna")));
-    assert_eq!(owners(&world), [("bob", 20)]);
-    assert!(world.state.files.with_id(&FileId([1; 16])).is_none());
-    assert_eq!(world.state.files.bytes(), 20);
+    let kept = world.state.files.with_id(&FileId([1; 16])).unwrap();
+    assert!(matches!(kept.owner, Owner::Domain(_)));
+    assert_eq!(world.state.files.bytes(), 30);
     world.apply(lockouts::Command::Lock(name("bob")));
     assert_eq!(
         add(&mut world, "bob", 3, 1, 0),

@@ -109,7 +109,11 @@ pub fn command() -> BoxedStrategy<Command> {
     let post = post().prop_map(|post| Command::Post(Box::new(post)));
     let release = (0..2_u32).prop_map(|days| {
         Command::ReleaseRetention(RetentionHold {
-            limits: crate::nodes::ArchiveLimits { days, messages: 9 },
+            limits: crate::nodes::RetentionLimits {
+                days,
+                messages: 9,
+                ..Default::default()
+            },
             until: Timestamp(1_700_604_800_000),
         })
     });

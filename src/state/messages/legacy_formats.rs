@@ -1,4 +1,4 @@
-//! Rules for messages that apply only to log entries of format 1.
+//! Rules for messages that apply only to log entries of older formats.
 
 use std::sync::Arc;
 
@@ -6,9 +6,24 @@ use hearth_base::clock::Timestamp;
 
 use super::groupchat::occupant_jid;
 use super::times::ArchiveClock;
-use super::{Handling, Message, NewMessage};
+use super::{Handling, Message, Messages, NewMessage};
+use crate::nodes::RetentionLimits;
 use crate::rooms::{Address, Occupant, Room};
 use crate::{Effect, Output, Refusal};
+
+impl Messages {
+    /// The part of these limits whose shortening is delayed before format 8: those of the archive, while it has a record.
+    pub(super) fn limits_of_record(&self, limits: RetentionLimits) -> RetentionLimits {
+        match self.has_record() && !self.archived().is_empty() {
+            true => RetentionLimits {
+                days: limits.days,
+                messages: limits.messages,
+                ..RetentionLimits::default()
+            },
+            false => RetentionLimits::default(),
+        }
+    }
+}
 
 impl ArchiveClock {
     /// The rule of format 1: timestamps never go back, whatever the clocks say.

@@ -560,7 +560,7 @@ impl Collection for Messages {
                 }
             }
             Effect::RecordingSet(is_on) => self.visibility.set_recording(cx, is_on),
-            Effect::RetentionChanged([old, new]) => return self.follow_retention(cx, old, new),
+            Effect::RetentionChanged(limits) => return self.follow_retention(cx, limits),
 
             Effect::UserDeleted(user) => return self.on_user_deleted(cx, user),
             Effect::UserRenamed { from, to } => {

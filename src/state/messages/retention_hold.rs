@@ -1,6 +1,6 @@
-//! Delays a shorter retention while there is a record, so that one mistyped command cannot destroy it.
+//! Delays every shorter retention, so that one mistyped command deletes no messages, files or audit entries.
 //!
-//! The retention follows from `conversation.maxAge` and the limits that the members have agreed on. Each of those
+//! The retention follows from the system properties and the limits that the members have agreed on. Each of those
 //! collections reports a change to the other, which completes it to an [`Effect::RetentionChanged`](crate::Effect).
 
 use std::time::Duration;
@@ -9,7 +9,7 @@ use hearth_base::clock::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::Messages;
-use crate::nodes::ArchiveLimits;
+use crate::nodes::RetentionLimits;
 use crate::{Context, Output, Refusal};
 
 const RETENTION_DELAY_DAYS: u64 = 7;
@@ -17,32 +17,30 @@ const RETENTION_DELAY_DAYS: u64 = 7;
 /// Limits that still apply although shorter ones are set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RetentionHold {
-    pub limits: ArchiveLimits,
+    pub limits: RetentionLimits,
     /// When the leader releases it without a confirmation.
     pub until: Timestamp,
 }
 
 impl Messages {
-    /// A hold has no effect once the record is gone.
     pub fn retention_hold(&self) -> Option<RetentionHold> {
-        self.retention_hold.filter(|_| self.has_record())
-    }
-
-    /// Whether a shorter retention would be delayed.
-    fn guards_retention(&self) -> bool {
-        self.has_record() && !self.archived().is_empty()
+        self.retention_hold
     }
 
     pub(super) fn follow_retention(
         &mut self,
         cx: &Context,
-        old: ArchiveLimits,
-        new: ArchiveLimits,
+        limits: [RetentionLimits; 2],
     ) -> Output {
+        let [old, new] = match cx.rules().delays_every_shortening() {
+            true => limits,
+            false => limits.map(|limits| self.limits_of_record(limits)),
+        };
+
         let in_force = self
-            .retention_hold()
+            .retention_hold
             .map_or(old, |hold| hold.limits.longest(old));
-        if new.covers(in_force) || !self.guards_retention() {
+        if new.covers(in_force) {
             self.retention_hold = None;
             return Output::default();
         }
@@ -51,7 +49,7 @@ impl Messages {
         let restarted = cx
             .at
             .later(Duration::from_secs(RETENTION_DELAY_DAYS * 86_400));
-        let running = self.retention_hold().filter(|_| new.covers(old));
+        let running = self.retention_hold.filter(|_| new.covers(old));
         let until = running.map_or(restarted, |hold| hold.until);
         self.retention_hold = Some(RetentionHold {
             limits: in_force,

@@ -12,6 +12,7 @@ pub fn command() -> BoxedStrategy<Command> {
         (0..2u32).prop_map(|days| Retention {
             limits: ArchiveLimits { days, messages: 9 },
             cluster: Uuid::from_u128(1),
+            is_chosen: None,
         })
     };
     prop_oneof![

@@ -25,7 +25,9 @@ use uuid::Uuid;
 pub use self::backup_followers::{
     BackupFollower, BackupFollowers, FollowerError, FollowerReport, MAX_BACKUP_FOLLOWERS,
 };
-pub use self::retention::{ArchiveLimits, Retention, RetentionChange, longest};
+pub use self::retention::{
+    ArchiveLimits, Retention, RetentionChange, RetentionLimits, RetentionProperties, longest,
+};
 pub use self::rewind::Rewind;
 pub use self::time::{DeletionHold, TimeCheckpoint, TimeReport};
 pub use self::tolerance::{ExpectedTolerance, Tolerance};
@@ -267,10 +269,12 @@ impl Nodes {
         Ok(Output::default())
     }
 
-    /// Whether `xmpp.archive_days` differs from its default.
+    /// Whether `xmpp.archive_days` is a choice, and not its default.
     pub fn has_chosen_retention(&self) -> bool {
-        let default = hearth_base::config::Xmpp::DEFAULT_ARCHIVE_DAYS;
-        self.retention.is_some_and(|one| one.limits.days != default)
+        self.retention.is_some_and(|stored| {
+            let is_changed = stored.limits.days != ArchiveLimits::FORMER_DEFAULT.days;
+            stored.is_chosen.unwrap_or(is_changed)
+        })
     }
 
     /// The zone that a member last reported to a leader.
@@ -401,7 +405,7 @@ impl Collection for Nodes {
     }
 
     fn on_effect(&mut self, _: &Context, effect: Effect) -> Output {
-        let Effect::MaxAgeChanged(max_ages) = effect else {
+        let Effect::RetentionPropertiesChanged(properties) = effect else {
             return Output::default();
         };
 
@@ -409,7 +413,7 @@ impl Collection for Nodes {
             .retention
             .map(|stored| stored.limits)
             .unwrap_or_default();
-        let limits = max_ages.map(|max_age| configured.with_max_age(max_age));
+        let limits = properties.map(|properties| RetentionLimits::new(configured, properties));
         Output::with_effect(Effect::RetentionChanged(limits))
     }
 

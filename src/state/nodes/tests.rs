@@ -112,6 +112,7 @@ fn a_retention_that_is_based_on_an_outdated_one_is_refused() {
     let [long, short] = [0, 30].map(|days| Retention {
         limits: ArchiveLimits { days, messages: 0 },
         cluster: Uuid::nil(),
+        is_chosen: Some(true),
     });
     let mut nodes = Nodes::default();
     for (old, new, kept) in [

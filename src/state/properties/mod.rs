@@ -28,6 +28,7 @@ use self::key_filter::KeyFilter;
 use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
 use super::known_networks::Principal;
+use super::nodes::{RetentionLimits, RetentionProperties};
 use super::util::text::truncate;
 use super::{
     Collection, Context, Effect, Event, Item, Lookup, LookupResult, Output, ReadSet, Records,
@@ -85,6 +86,8 @@ pub const ARCHIVING_POLICY: [&str; 2] = [ARCHIVE_CHATS, ARCHIVE_MAX_AGE];
 pub const RECORD_ALL: &str = "conversation.recordAll";
 /// For how many days uploaded files are kept.
 pub const UPLOAD_DAYS: &str = "xmpp.upload.days";
+/// For how many days audit entries are kept.
+pub const AUDIT_DAYS: &str = "securityAudit.daystolive";
 
 /// Openfire's properties for the welcome message to new accounts: whether it is sent, and its text.
 pub const WELCOME_ENABLED: &str = "registration.welcome.enabled";
@@ -222,11 +225,35 @@ impl Properties {
     }
 
     /// For how many days messages are kept, if [`ARCHIVE_MAX_AGE`] has a valid value.
-    pub fn max_age(&self) -> Option<u32> {
+    fn max_age(&self) -> Option<u32> {
         let days = self.value(ARCHIVE_MAX_AGE)?.trim().parse::<i128>().ok()?;
         u32::try_from(days)
             .ok()
             .filter(|days| *days <= MAX_RETENTION_DAYS)
+    }
+
+    /// The limits on the age of data.
+    pub fn retention(&self) -> RetentionProperties {
+        // Earlier releases stored any text. A number out of range means the nearest bound.
+        let days = |key| {
+            let days = self.value(key)?.parse::<i128>().ok()?;
+            u32::try_from(days.min(MAX_RETENTION_DAYS.into())).ok()
+        };
+        RetentionProperties {
+            max_age: self.max_age(),
+            file_days: days(UPLOAD_DAYS).unwrap_or(0),
+            audit_days: days(AUDIT_DAYS).unwrap_or(0),
+        }
+    }
+
+    /// Reports a change of [`Self::retention`], so that a shorter one is delayed.
+    fn retention_change(&self, cx: &Context, old: RetentionProperties) -> Option<Effect> {
+        let new = self.retention();
+        let is_changed = match cx.rules().delays_every_shortening() {
+            true => new != old,
+            false => cx.rules().guards_retention() && new.max_age != old.max_age,
+        };
+        is_changed.then_some(Effect::RetentionPropertiesChanged([old, new]))
     }
 
     fn archives_chats(&self) -> bool {
@@ -455,7 +482,7 @@ impl Collection for Properties {
         let is_seed = matches!(command, Command::Seed(_));
         let archived_chats = self.archives_chats();
         let recorded_all = self.records_all();
-        let max_age = self.max_age();
+        let retention = self.retention();
         let secret = value(SHARED_SECRET);
         let mut output = self.apply_command(cx, command)?;
         if cx.rules().records_known_networks() && self.value(SHARED_SECRET) != secret.as_deref() {
@@ -463,11 +490,7 @@ impl Collection for Properties {
                 .effects
                 .push(Effect::SecretChanged(Principal::SharedSecret));
         }
-        if cx.rules().guards_retention() && self.max_age() != max_age {
-            output
-                .effects
-                .push(Effect::MaxAgeChanged([max_age, self.max_age()]));
-        }
+        output.effects.extend(self.retention_change(cx, retention));
         if cx.rules().has_recording() && self.records_all() != recorded_all {
             output.effects.push(Effect::RecordingSet(!recorded_all));
         }
@@ -542,7 +565,7 @@ impl Collection for Properties {
                 self.replace_group(cx, &name, None)
             }
             Effect::ArchiveLimitsChanged(limits) => {
-                let limits = limits.map(|limits| limits.with_max_age(self.max_age()));
+                let limits = limits.map(|limits| RetentionLimits::new(limits, self.retention()));
                 Output::with_effect(Effect::RetentionChanged(limits))
             }
             Effect::RoomsOrphaned(rooms) => {

@@ -451,7 +451,12 @@ impl Users {
 
         let mut output = Output::with_event(Event::UserDeleted(username.clone()));
         output.effects.extend(delegation);
-        if cx.rules().guards_retention() && reads.has_retention() {
+        if cx.rules().keeps_files_of_deleted_accounts() {
+            output.effects.push(Effect::FilesKept {
+                user: username.clone(),
+                created: user.created,
+            });
+        } else if cx.rules().guards_retention() && reads.has_retention() {
             output.effects.push(Effect::FilesOrphaned {
                 user: username.clone(),
                 recorded_end: u64::MAX,
@@ -500,6 +505,7 @@ impl Collection for Users {
 
     fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
         match command {
+            Command::Delete(_) if cx.rules().keeps_files_of_deleted_accounts() => Vec::new(),
             Command::Delete(_) if cx.rules().guards_retention() => Lookup::RETENTIONS.into(),
             Command::SetDelegation(delegation) => vec![Lookup::IsAdmin(delegation.jid.clone())],
             Command::Create(_) => vec![Lookup::Welcome],

@@ -47,7 +47,7 @@ fn a_copy_is_deleted_after_a_day_unless_it_is_undelivered() {
 fn the_maximum_age_expires_archives_but_no_undelivered_message() {
     let clock = Clock::exclusive();
     let (node, api) = start();
-    node.set_property(MAX_AGE, "7");
+    node.set_retention(MAX_AGE, "7");
     let [ann, away] = &accounts(&node);
     let room = node.create_room(ann);
     api.send(ann, &room, "older");
@@ -94,7 +94,7 @@ fn a_lowered_limit_and_a_compaction_expire_messages_at_once() {
 
     expire_after(&node, &clock, 3 * DAY);
     assert_json!(api.bodies(&bot), ["two", "three"]);
-    node.set_property(MAX_AGE, "1");
+    node.set_retention(MAX_AGE, "1");
     crate::harness::eventually("the purge", || json!(api.bodies(&bot)) == json!([]));
 }
 

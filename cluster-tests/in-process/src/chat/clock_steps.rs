@@ -25,8 +25,8 @@ impl Site {
     fn new(config: &str) -> Self {
         let (node, api) = start_configured(config);
         node.run_worker("cluster-time");
-        node.set_property("conversation.maxAge", "21");
-        node.set_property("securityAudit.daystolive", "21");
+        node.set_retention("conversation.maxAge", "21");
+        node.set_retention("securityAudit.daystolive", "21");
 
         let position = node.api().get("/changes").ok()["next"].str().to_owned();
         let user = node.account();

@@ -411,7 +411,7 @@ fn metadata_is_searched_and_other_payloads_are_named() {
 #[test]
 fn every_format_states_the_query_and_the_gaps() {
     let (node, api) = start();
-    node.set_property("conversation.maxAge", "30");
+    node.set_retention("conversation.maxAge", "30");
     let (text, start) = ("wire* bribe OR gift", "2001-01-01");
     let criteria = json!({"participants": ["anm"], "text": text, "start": start});
     let fields = [("participants", "anm"), ("text", text), ("start", start)];
@@ -442,7 +442,7 @@ fn every_format_states_the_query_and_the_gaps() {
 fn an_expired_period_is_named() {
     let clock = Clock::exclusive();
     let (node, api) = start();
-    node.set_property("conversation.maxAge", "7");
+    node.set_retention("conversation.maxAge", "7");
     let ann = node.account();
     for (text, days) in [("old", 6), ("new", 2)] {
         api.send(CALLER, &ann, text);

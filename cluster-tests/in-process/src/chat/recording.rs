@@ -109,8 +109,8 @@ fn the_search_shows_the_reason_and_the_author_of_an_invitation() {
 fn recorded_files_outlive_their_account_until_the_retention_ends() {
     let clock = Clock::exclusive();
     let (node, api) = start();
-    node.set_property("conversation.maxAge", "10");
-    node.set_property("xmpp.upload.days", "1");
+    node.set_retention("conversation.maxAge", "10");
+    node.set_retention("xmpp.upload.days", "1");
     let ann = node.account();
     for is_on in ["true", "false"] {
         node.set_property(RECORD_ALL, is_on);
@@ -139,7 +139,7 @@ fn only_administrators_change_the_record_or_remove_attachments_within_a_retentio
     };
     set(RECORD_ALL, "true").with_status(403);
     set("xmpp.upload.days", "30").ok();
-    node.set_property("conversation.maxAge", "90");
+    node.set_retention("conversation.maxAge", "90");
     set("xmpp.upload.days", "1").with_status(403);
     api.upload("a.txt").ok();
     node.run_worker("state-checks");

@@ -222,7 +222,7 @@ impl Run {
 fn stored_and_findable_messages_follow_the_model() {
     let (clock, mut rng) = (Clock::exclusive(), SeededRng::new("retention"));
     let (node, api) = start();
-    node.set_property("conversation.maxAge", &RETENTION_DAYS.to_string());
+    node.set_retention("conversation.maxAge", &RETENTION_DAYS.to_string());
     let users: [String; 2] = accounts(&node);
     let rooms = [true, false]
         .map(|is_on| node.create_room_with(&jid(&users[0]), json!({"logEnabled": is_on})));

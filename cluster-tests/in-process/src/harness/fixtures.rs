@@ -84,4 +84,13 @@ impl TestNode {
         let property = json!({"key": key, "value": value});
         self.openfire().post("/system/properties", property).ok();
     }
+
+    /// Sets a property that limits the age of data, and ends the delay.
+    #[track_caller]
+    pub(crate) fn set_retention(&self, key: &str, days: &str) {
+        self.set_property(key, days);
+        self.api()
+            .post("/cluster/retention/confirmation", json!({}))
+            .ok();
+    }
 }

@@ -165,7 +165,7 @@ fn after_the_audit_log_has_expired_only_a_receipt_decides() {
         node.openfire().delete("/users/ann").ok();
 
         clock.advance(3 * DAY);
-        node.set_property("securityAudit.daystolive", "1");
+        node.set_retention("securityAudit.daystolive", "1");
         node.run_worker("audit-retention");
 
         let response = send(&node, &company(), None, Options::default());

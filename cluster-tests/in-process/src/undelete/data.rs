@@ -1,10 +1,10 @@
 //! What returns with an account and with a room.
 
-use hearth_base::clock::DAY;
+use hearth_base::clock::{DAY, Timestamp};
 
 use super::*;
 use crate::harness::user::{contents, pubsub};
-use crate::harness::{Clock, body, iq};
+use crate::harness::{Clock, body, eventually, iq};
 
 #[test]
 fn an_account_returns_with_its_password_profile_and_later_messages() {
@@ -129,8 +129,8 @@ fn a_room_returns_without_what_was_retracted_or_erased() {
 fn expired_messages_and_expired_or_removed_files_do_not_return() {
     let clock = Clock::exclusive();
     let node = node_with(&["ann", "bob"]);
-    node.set_property("conversation.maxAge", "30");
-    node.set_property("xmpp.upload.days", "30");
+    node.set_retention("conversation.maxAge", "30");
+    node.set_retention("xmpp.upload.days", "30");
     write(&node, "bob", "ann", "old");
     upload(&node, "ann", "old");
     clock.advance(20 * DAY);
@@ -205,13 +205,35 @@ fn a_room_with_unreadable_messages_does_not_stop_the_accounts() {
 }
 
 #[test]
-fn recorded_files_return_to_their_undeleted_account() {
+fn files_return_to_their_undeleted_account() {
+    for config in ["", "[cluster]\nformat = 7"] {
+        let node = TestNode::configured(config);
+        node.create_user("ann");
+        node.set_property("conversation.maxAge", "0");
+        upload(&node, "ann", "contract");
+        let (before, backup) = (files(&node), Backup::of(&node));
+
+        delete_users(&node, &["ann"]);
+        assert_ne!(files(&node), before);
+        backup.undelete_missing(&node);
+        assert_eq!(files(&node), before);
+    }
+}
+
+#[test]
+fn an_erasure_after_an_undeletion_deletes_all_files_of_that_account_and_no_others() {
     let node = node_with(&["ann"]);
-    node.set_property("conversation.recordAll", "true");
-    upload(&node, "ann", "contract");
-    let (before, backup) = (files(&node), Backup::of(&node));
+    upload(&node, "ann", "of the first Ann");
     delete_users(&node, &["ann"]);
-    assert_ne!(files(&node), before);
+    let deleted = Timestamp::now();
+    eventually("a later time", || Timestamp::now() > deleted);
+
+    node.create_user("ann");
+    let backup = Backup::of(&node);
+    upload(&node, "ann", "newer than the backup");
+    delete_users(&node, &["ann"]);
+
     backup.undelete_missing(&node);
-    assert_eq!(files(&node), before);
+    erase(&node, "ann");
+    assert_eq!(files(&node).each("name"), json!(["of the first Ann"]));
 }

@@ -110,7 +110,7 @@ fn a_backup_from_before_the_start_of_the_audit_log_is_refused() {
     let backup = Backup::of(&node);
     delete_users(&node, &["ann"]);
     clock.advance(40 * DAY);
-    node.set_property("securityAudit.daystolive", "30");
+    node.set_retention("securityAudit.daystolive", "30");
     node.run_worker("audit-retention");
     assert_has(
         &refusal(&backup, &node.api()),

@@ -84,7 +84,7 @@ pub(super) struct MergedField {
 }
 
 /// The hidden field with the stored value that the viewer has seen.
-pub(super) fn seen_name(name: &str) -> String {
+fn seen_name(name: &str) -> String {
     format!("seen:{name}")
 }
 

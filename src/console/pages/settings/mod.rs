@@ -10,7 +10,7 @@
 //! last_sync          the time and result of the last directory sync
 //! lockout            the check that a change leaves its author access to the console
 //! notation           values as they are shown and typed
-//! retention          the message retention in effect, and the confirmation of a shorter one
+//! retention          the message retention in effect, and the confirmation of any shorter retention
 //! wording            the directory's messages in the words of the form
 //! ```
 

@@ -216,7 +216,6 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let old = call.state.properties.value(key).map(str::to_owned);
     let is_hidden = is_masked(&call.state, key);
     let (properties, dry_run) = (&call.service().properties, lockout::dry_run(call));
-    let fields = ["key", "value", edit_conflict::VERSION_FIELD];
     match call.form.get("do") {
         "set" => {
             let value = notation::stored(call, canonical_key(key), value)?;
@@ -227,15 +226,15 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
                 .await?;
             lockout::check(call, &dry_run).await?;
             lockout::check_admin_list(call, key, value)?;
-            if let Some(question) =
-                retention::confirmation(call, &dry_run, "setting", &fields, &page).await?
-            {
+            let review = retention::Review::of(call, &dry_run).await?;
+            if let Some(question) = review.question(call, "setting", &page) {
                 return Ok(question);
             }
             let caller = edit_conflict::unless_changed(call, Item::Property(key.to_owned()))?;
             properties
                 .set_property(&caller, key, value.to_owned())
                 .await?;
+            review.confirm(call).await?;
             let warning =
                 hearth_service::properties::warning(key).map(|text| format!(" Note: {text}"));
             let done = FormOutcome::flash(
@@ -254,14 +253,14 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
             check_bind_password(call, key, None)?;
             properties.delete_property(&dry_run, key, true).await?;
             lockout::check(call, &dry_run).await?;
-            if let Some(question) =
-                retention::confirmation(call, &dry_run, "setting", &fields, &page).await?
-            {
+            let review = retention::Review::of(call, &dry_run).await?;
+            if let Some(question) = review.question(call, "setting", &page) {
                 return Ok(question);
             }
             properties
                 .delete_property(&call.caller(), key, true)
                 .await?;
+            review.confirm(call).await?;
             let done = FormOutcome::flash("settings", format!("{key} is no longer set."));
             Ok(match old {
                 Some(old) if !is_hidden => {

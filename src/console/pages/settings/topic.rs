@@ -12,7 +12,7 @@ use crate::context::call::Call;
 use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
-use crate::ui::edit_conflict::{self, VERSION_FIELD};
+use crate::ui::edit_conflict;
 use crate::ui::format::count;
 
 fn find(id: &str) -> Result<&'static Topic> {
@@ -74,20 +74,14 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     for (key, value) in &values {
         lockout::check_admin_list(call, key, value.as_deref().unwrap_or_default())?;
     }
-    let keys = values.iter().map(|(key, _)| *key);
-    let seen: Vec<String> = keys.clone().map(controls::seen_name).collect();
-    let mut fields = vec!["name", VERSION_FIELD];
-    for (key, seen) in keys.zip(&seen) {
-        fields.extend([key, seen.as_str()]);
-    }
-    if let Some(question) =
-        retention::confirmation(call, &dry_run, "topic", &fields, &href(topic)).await?
-    {
+    let review = retention::Review::of(call, &dry_run).await?;
+    if let Some(question) = review.question(call, "topic", &href(topic)) {
         return Ok(question);
     }
     let changed = properties
         .set_properties(&caller, &call.state, values)
         .await?;
+    review.confirm(call).await?;
     Ok(FormOutcome::flash(href(topic), saved_message(changed)))
 }
 

@@ -197,7 +197,7 @@ fn confirm_deletion(call: &Call, users: &BTreeSet<Localpart>) -> FormOutcome {
     let question = Confirmation {
         title: title.clone(),
         consequences: html! {
-            p { (undelete_hint(call)) " Their sessions, group memberships, contacts, offline messages, vCards and published items are removed, and so are their uploaded files, unless they are recorded. Rooms without another owner pass to an administrator." }
+            p { (undelete_hint(call)) " Their sessions, group memberships, contacts, offline messages, vCards and published items are removed. Their uploaded files stay. Rooms without another owner pass to an administrator." }
             ul { @for name in users {
                 li { b { (shown(name)) } " " (call.state.users.get(name).and_then(|user| user.name.as_deref()).unwrap_or_default()) }
             } }

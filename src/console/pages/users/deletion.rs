@@ -89,9 +89,9 @@ pub(super) async fn confirm(call: &Call, name: &Localpart) -> Result<PageContent
                     }
                 } } }
             }
-            li { "uploaded files, which messages may link to, unless they are recorded" }
             li { "offline messages, vCard, private XML storage and published items" }
         }
+        p { "Uploaded files stay available to those who have received them, unless you erase the user's messages too." }
         form.form method="post" action="user" {
             (call.hidden_fields("delete"))
             input type="hidden" name="name" value=(name);

@@ -3,9 +3,11 @@
 use clap::ArgMatches;
 use hearth_rest::bodies::cluster::{Compaction, LeadershipTransfer, NotificationTest};
 use hearth_rest::handlers as api;
+use hearth_service::retention::Deletions;
 
 use super::{Resource, drain, integrity, next, node_table, remove_node, report, status};
-use crate::cli::arguments::{SINCE, UNTIL};
+use crate::cli::arguments::{SINCE, UNTIL, YES};
+use crate::cli::confirmation::confirm;
 use crate::cli::output::{Column, sanitize};
 use crate::cli::request::{self, fetch, parse, print_rows};
 use crate::cli::shell::CommandContext;
@@ -101,7 +103,7 @@ static VERBS: &[Verb] = &[
     integrity::ACCEPT_LOSS,
     verb(
         "retention",
-        "Show the limits of the message archive, and any that await confirmation",
+        "Show the limits of the message archive, and what shorter limits that await confirmation would delete",
         &api::cluster::RETENTION,
     ),
     verb(
@@ -112,10 +114,11 @@ static VERBS: &[Verb] = &[
     .care(ConfirmPolicy::Ask),
     verb(
         "confirm-retention",
-        "Apply shorter archive limits that are delayed or were held after a restore, and delete the messages beyond them",
+        "Apply a shorter retention now, and delete the messages, files and audit entries beyond it",
         &api::cluster::CONFIRM_RETENTION,
     )
-    .care(ConfirmPolicy::Ask),
+    .care(ConfirmPolicy::Ask)
+    .run(confirm_retention),
     verb(
         "confirm-time",
         "Confirm that the time is right after a jump, and delete what is beyond its retention",
@@ -177,6 +180,38 @@ fn test_notification(
             "the notification was not delivered to every recipient",
         )),
     }
+}
+
+/// Shows what a confirmation deletes before it asks for one.
+fn confirm_retention(
+    shell: &CommandContext,
+    verb: &Verb,
+    matches: &ArgMatches,
+) -> Result<(), Failure> {
+    if !matches.get_flag(YES) && !shell.client.is_dry_run() {
+        let status = shell
+            .client
+            .execute(&request::to(&api::cluster::RETENTION))?;
+        let (status, _) = parse::<serde_json::Value>(status)?;
+        let count = |kind: &str| status["deletes"][kind].as_u64();
+
+        // An older node does not count them.
+        if let [Some(messages), Some(files), Some(audit_entries)] =
+            ["messages", "files", "auditEntries"].map(count)
+        {
+            eprintln!(
+                "This deletes {}.",
+                Deletions {
+                    messages,
+                    files,
+                    audit_entries
+                }
+            );
+        }
+    }
+
+    confirm(shell, verb, matches, &[])?;
+    shell.output.record(fetch(shell, verb, matches)?.reader())
 }
 
 fn transfer(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {

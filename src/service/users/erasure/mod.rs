@@ -200,7 +200,7 @@ impl UserManager {
             .await
     }
 
-    /// Removes the user's files, of which a deletion would leave those that are recorded.
+    /// Removes the user's files, which a deletion would pass to the server.
     async fn erase_files(
         &self,
         caller: &Caller,

@@ -158,6 +158,7 @@ pub(super) fn retention_hold(log: &mut Log) -> Option<()> {
             messages: 1000,
         },
         cluster: uuid::Uuid::from_u128(1),
+        is_chosen: None,
     };
     log.add(nodes::Command::SetRetention(nodes::RetentionChange {
         old: None,

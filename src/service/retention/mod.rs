@@ -3,7 +3,10 @@
 //! Every limit is in the replicated state, so the result does not depend on the node that runs an expiry. The leader
 //! runs it hourly, when a limit changes or a hold ends, and while a disk is short of space. A compaction begins with one too.
 //!
-//! While there is a record, the state holds the old limits when shorter ones are set. This module releases them.
+//! When shorter limits are set for messages, files or audit entries, the state holds the old ones. This module releases them
+//! after the delay, or on a confirmation.
+
+mod shortening;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,18 +18,20 @@ use hearth_cluster::Overview;
 pub use hearth_cluster::RetentionPlan;
 pub use hearth_state::messages::RetentionHold;
 use hearth_state::messages::{Command as Messages, MAX_CLOCK_JUMP_MS};
+pub use hearth_state::nodes::RetentionLimits;
 use hearth_state::nodes::{
     ArchiveLimits, Command as Nodes, DeletionHold, Retention, RetentionChange, TimeCheckpoint,
 };
 use hearth_state::{Command, State};
 use tokio::time::{Instant, sleep};
 
-use crate::archive::{ArchiveManager, requested_limits};
+pub use self::shortening::{Deletions, Shortening, period};
+use crate::archive::ArchiveManager;
 use crate::audit::AuditManager;
 use crate::backend::Request;
 use crate::feed::Feed;
 use crate::files::FileManager;
-use crate::properties::{AUDIT_DAYS, FEED_DAYS, FEED_ENTRIES, UPLOAD_DAYS};
+use crate::properties::{FEED_DAYS, FEED_ENTRIES};
 use crate::{AuditText, Backend, Caller, ServiceError};
 
 const RETENTION_INTERVAL: Duration = Duration::from_secs(3600);
@@ -56,9 +61,8 @@ const WORKERS: [(&str, Kind); 4] = [
 /// The limits of one kind, to notice a change.
 #[derive(PartialEq, Eq)]
 enum Limits {
-    Archive(Option<u32>, ArchiveLimits, Option<RetentionHold>),
-    Files(u32, Option<u32>, Option<RetentionHold>),
-    Days(u32),
+    /// The requested limits of the kinds that share a hold.
+    Delayed(RetentionLimits, Option<RetentionHold>),
     Changes(i64, i64),
 }
 
@@ -67,6 +71,29 @@ enum Limits {
 pub struct RetentionStatus {
     pub plan: RetentionPlan,
     pub hold: Option<RetentionHold>,
+    /// What a confirmation deletes.
+    pub deletes: Deletions,
+}
+
+/// The limits that are set, given the `configured` ones.
+pub(crate) fn requested_limits(state: &State, configured: ArchiveLimits) -> RetentionLimits {
+    let mut properties = state.properties.retention();
+    properties.max_age = properties
+        .max_age
+        .filter(|_| state.rules().has_archiving_policy());
+    RetentionLimits::new(configured, properties)
+}
+
+/// The limits that apply. They are longer than the requested ones while those are delayed.
+fn effective_limits(state: &State, configured: ArchiveLimits) -> RetentionLimits {
+    let requested = requested_limits(state, configured);
+    let hold = state.messages.retention_hold();
+    hold.map_or(requested, |hold| hold.limits.longest(requested))
+}
+
+/// [`effective_limits`], without asking the members.
+pub(crate) fn limits_in_force(backend: &Backend, state: &State) -> RetentionLimits {
+    effective_limits(state, backend.cluster.archive_limits(state))
 }
 
 /// Deletes the data that is beyond its limits.
@@ -118,18 +145,101 @@ impl RetentionManager {
     /// The cluster is unavailable.
     pub async fn status(&self) -> Result<RetentionStatus, ServiceError> {
         let plan = self.overview().await?.retention_plan();
-        let hold = self.backend.local().messages.retention_hold();
-        Ok(RetentionStatus { plan, hold })
+        let state = self.backend.local();
+        Ok(RetentionStatus {
+            plan,
+            hold: state.messages.retention_hold(),
+            deletes: self.count_unconfirmed(&state, plan).await?,
+        })
     }
 
-    /// Applies the shorter limits that are delayed because of the record, or held after a restore or a recovery.
+    async fn count_unconfirmed(
+        &self,
+        state: &Arc<State>,
+        plan: RetentionPlan,
+    ) -> Result<Deletions, ServiceError> {
+        let limits = [
+            limits_in_force(&self.backend, state),
+            requested_limits(state, plan.requested),
+        ];
+        let shortening = self.shortening(state, limits, self.now(state)).await?;
+        Ok(shortening.map(|one| one.deletes).unwrap_or_default())
+    }
+
+    fn requested(&self, state: &State) -> RetentionLimits {
+        requested_limits(state, self.backend.cluster.archive_limits(state))
+    }
+
+    /// What a confirmation would delete in the `edited` state, if that has a shorter limit than `state`. It includes
+    /// the limits that are delayed already, because one confirmation applies them all.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub async fn preview(
+        &self,
+        state: &Arc<State>,
+        edited: &State,
+    ) -> Result<Option<Shortening>, ServiceError> {
+        let new = self.requested(edited);
+        if new.covers(self.requested(state)) {
+            return Ok(None);
+        }
+
+        let limits = [limits_in_force(&self.backend, state), new];
+        self.shortening(state, limits, self.now(state)).await
+    }
+
+    /// Ends the delay of the limits that [`Self::preview`] has shown. If others are set by now, they stay delayed.
+    ///
+    /// # Errors
+    /// The caller is no administrator, or the cluster is unavailable.
+    pub async fn confirm_previewed(
+        &self,
+        caller: &Caller,
+        shown: &Shortening,
+    ) -> Result<(), ServiceError> {
+        let state = self.backend.read_for(caller).await?;
+        match self.requested(&state) == shown.new {
+            true => self.end_delay(caller, &state, shown.deletes).await,
+            false => Ok(()),
+        }
+    }
+
+    /// The command names the hold, so it is refused if a limit has been shortened again since `state`.
+    async fn end_delay(
+        &self,
+        caller: &Caller,
+        state: &State,
+        deletes: Deletions,
+    ) -> Result<(), ServiceError> {
+        let Some(hold) = state.messages.retention_hold() else {
+            return Ok(());
+        };
+
+        let text = AuditText::with_details(
+            format!(
+                "confirmed a retention of {}",
+                describe(self.requested(state))
+            ),
+            format!("deletes {deletes}"),
+        );
+        self.backend
+            .execute(Request::audited(&caller.nth(1), text, release(hold)))
+            .await
+    }
+
+    /// Applies the shorter limits that are delayed, or held after a restore or a recovery.
     ///
     /// # Errors
     /// The caller is no administrator. [`ServiceError::Temporary`] if a member's limits are unknown, or the cluster
     /// writes an older format.
     pub async fn confirm(&self, caller: &Caller) -> Result<RetentionStatus, ServiceError> {
         let mut overview = self.overview().await?;
-        let is_delayed = self.backend.local().messages.retention_hold().is_some();
+        let state = self.backend.local();
+        let is_delayed = state.messages.retention_hold().is_some();
+        let deletes = self
+            .count_unconfirmed(&state, overview.retention_plan())
+            .await?;
 
         match overview.unknown_archive_limits() {
             None => self.confirm_configured(caller, &mut overview).await?,
@@ -142,17 +252,13 @@ impl RetentionManager {
             }
         }
 
-        let state = self.backend.local_for(caller);
-        if let Some(hold) = state.messages.retention_hold() {
-            let limits = requested_limits(&state, self.backend.cluster.archive_limits(&state));
-            let text = AuditText::new(format!("confirmed a retention of {}", describe(limits)));
-            self.backend
-                .execute(Request::audited(&caller.nth(1), text, release(hold)))
-                .await?;
-        }
-
-        let plan = overview.retention_plan();
-        Ok(RetentionStatus { plan, hold: None })
+        self.end_delay(caller, &self.backend.local_for(caller), deletes)
+            .await?;
+        Ok(RetentionStatus {
+            plan: overview.retention_plan(),
+            hold: None,
+            deletes,
+        })
     }
 
     async fn confirm_configured(
@@ -161,10 +267,7 @@ impl RetentionManager {
         overview: &mut Overview,
     ) -> Result<(), ServiceError> {
         let limits = overview.retention_plan().requested;
-        let new = Retention {
-            limits,
-            cluster: overview.cluster,
-        };
+        let new = overview.retention_to_store(limits, overview.cluster);
 
         let text = AuditText::new(format!(
             "confirmed archive_days = {} and archive_messages = {}",
@@ -194,12 +297,12 @@ impl RetentionManager {
         Ok(self.backend.cluster.overview(false).await)
     }
 
-    /// Stores the limits that follow from the members' configurations, if it can, and returns them. Then reviews the delay
-    /// of shorter limits, which that can have started.
-    async fn update_archive_limits(&self) -> Result<ArchiveLimits, ServiceError> {
-        let is_forming = self.backend.cluster.lacks_founding_members();
-        let overview = self.overview().await?;
-
+    /// Stores the limits that follow from the members' configurations, if it can, and returns them.
+    async fn update_archive_limits(
+        &self,
+        overview: &Overview,
+        is_forming: bool,
+    ) -> Result<ArchiveLimits, ServiceError> {
         let (old, plan) = (overview.retention, overview.retention_plan());
         if let Some(new) = pending_change(old, plan, is_forming) {
             self.backend
@@ -209,33 +312,28 @@ impl RetentionManager {
             tracing::info!(days, messages, "stored the limits of the archive");
         }
 
-        let warning = self.review_hold(overview.may_shorten()).await?;
-        self.backend
-            .findings()
-            .set_warning(Check::PendingRetention, warning);
         Ok(plan.effective)
     }
 
-    /// Releases the held limits if their time has come. Otherwise returns the warning about them. After a restore, the
-    /// seven days may have passed in the backup, so only a confirmation releases them.
-    async fn review_hold(&self, may_shorten: bool) -> Result<Option<String>, ServiceError> {
+    /// Releases the held limits if their time has come.
+    async fn release_if_due(&self) -> Result<(), ServiceError> {
+        let state = self.backend.local();
+        let hold = state.messages.retention_hold();
+        if let Some(hold) = hold.filter(|hold| hold.until <= self.now(&state)) {
+            self.backend
+                .execute(Request::as_node(release(hold)))
+                .await?;
+            tracing::warn!(limits = ?self.requested(&state), "the delay of a shorter retention has ended");
+        }
+        Ok(())
+    }
+
+    /// The warning about what the delayed limits will delete.
+    async fn pending_warning(&self, may_shorten: bool) -> Result<Option<String>, ServiceError> {
         let state = self.backend.local();
         let Some(hold) = state.messages.retention_hold() else {
             return Ok(None);
         };
-        let limits = describe(requested_limits(
-            &state,
-            self.backend.cluster.archive_limits(&state),
-        ));
-
-        let now = self.now(&state);
-        if may_shorten && hold.until <= now {
-            self.backend
-                .execute(Request::as_node(release(hold)))
-                .await?;
-            tracing::warn!("the delay of a shorter retention has ended: {limits}");
-            return Ok(None);
-        }
 
         let (at, when) = match may_shorten {
             true => (
@@ -243,14 +341,19 @@ impl RetentionManager {
                 format!("at {}, or earlier if you confirm it", hold.until.to_stamp()),
             ),
             false => (
-                now,
+                self.now(&state),
                 "once you confirm it, because this cluster was restored or recovered".to_owned(),
             ),
         };
-        let count = self.archive.count_held(&state, at).await?;
-        Ok((count > 0).then(|| {
-            let held = describe(hold.limits);
-            format!("the retention of {limits} will delete {count} messages of the record {when}; until then, {held} apply")
+
+        let limits = [hold.limits, self.requested(&state)];
+        let shortening = self.shortening(&state, limits, at).await?;
+        Ok(shortening.filter(|one| !one.deletes.is_empty()).map(|one| {
+            let changes = one.changes().join(", ");
+            format!(
+                "a shorter retention will delete {} {when}; it keeps {changes}",
+                one.deletes
+            )
         }))
     }
 
@@ -265,38 +368,55 @@ impl RetentionManager {
         self.backend.read().await?;
         self.backend.cluster.record_time().await?;
 
-        let agreed = match kind {
-            Kind::Archive => self.update_archive_limits().await?,
-            _ => ArchiveLimits::default(),
-        };
-        // A new leader may not have applied the current limits yet, and asking the members takes time.
+        // A new leader may not have applied the current limits yet.
         self.backend.read().await?;
-
         let state = self.backend.local();
-        let archive = state
-            .nodes
-            .retention()
-            .map_or(agreed, |stored| stored.limits);
         let now = self.now(&state);
         match kind {
-            Kind::Archive => self.archive.purge(&state, archive, now).await?,
+            Kind::Archive => return self.expire_archive().await,
             Kind::Files => self.files.expire_files(now).await?,
             Kind::Audit => self.audit.expire(now).await?,
             Kind::Changes => self.feed.expire_changes(now).await?,
         }
-        Ok(kind.limits(&state, archive))
+        Ok(kind.limits(&state, self.backend.cluster.archive_limits(&state)))
+    }
+
+    /// Also updates the limits and the hold for the other kinds, because that needs the members' statuses too.
+    async fn expire_archive(&self) -> Result<Limits, ServiceError> {
+        let is_forming = self.backend.cluster.lacks_founding_members();
+        let overview = self.overview().await?;
+        let agreed = self.update_archive_limits(&overview, is_forming).await?;
+
+        // After a restore, the seven days may have passed in the backup, so only a confirmation ends them.
+        if overview.may_shorten() {
+            self.release_if_due().await?;
+        }
+
+        // Asking the members takes time, in which the limits may have changed.
+        self.backend.read().await?;
+        let state = self.backend.local();
+        let configured = state
+            .nodes
+            .retention()
+            .map_or(agreed, |stored| stored.limits);
+        let limits = effective_limits(&state, configured);
+        self.archive.purge(&state, limits, self.now(&state)).await?;
+
+        let warning = self.pending_warning(overview.may_shorten()).await?;
+        self.backend
+            .findings()
+            .set_warning(Check::PendingRetention, warning);
+        Ok(Kind::Archive.limits(&state, configured))
     }
 }
 
 impl Kind {
-    fn limits(self, state: &State, archive: ArchiveLimits) -> Limits {
-        let max_age = state.properties.max_age();
-        let hold = state.messages.retention_hold();
-
+    fn limits(self, state: &State, configured: ArchiveLimits) -> Limits {
         match self {
-            Self::Archive => Limits::Archive(max_age, archive, hold),
-            Self::Files => Limits::Files(UPLOAD_DAYS.get(state), max_age, hold),
-            Self::Audit => Limits::Days(AUDIT_DAYS.get(state)),
+            Self::Archive | Self::Files | Self::Audit => Limits::Delayed(
+                requested_limits(state, configured),
+                state.messages.retention_hold(),
+            ),
             Self::Changes => Limits::Changes(FEED_DAYS.get(state), FEED_ENTRIES.get(state)),
         }
     }
@@ -321,7 +441,7 @@ fn release(hold: RetentionHold) -> Command {
 }
 
 /// Such as `30 days and 100000000 messages`.
-fn describe(limits: ArchiveLimits) -> String {
+fn describe(limits: RetentionLimits) -> String {
     let limit = |value: u64| match value {
         0 => "unlimited".to_owned(),
         value => value.to_string(),
