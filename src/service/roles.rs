@@ -84,7 +84,7 @@ impl RoleChecker {
             // COMPAT(openfire): the unset property is listed with Openfire's default, which names no group here.
             // Writing that back must not make it name one.
             _ if ADMIN_GROUP.get(state) == Some(name.as_str()) => Ok(String::new()),
-            _ => Err(missing(state, key, &Named::Group(name)).into()),
+            _ => Err(missing(state, self.backend.domain(), key, &Named::Group(name)).into()),
         }
     }
 
@@ -115,7 +115,11 @@ impl RoleChecker {
         let found = self.find(state, &new).await?;
         for ((position, typed), found) in positions.into_iter().zip(new).zip(found) {
             match &found {
-                None => return Err(missing(state, key, &typed).into()),
+                None => return Err(missing(state, own, key, &typed).into()),
+                // A user of another server can administer a service, but not this server. It is a misspelt domain.
+                Some(Named::Remote(_)) if key == ADMINS => {
+                    return Err(missing(state, own, key, &typed).into());
+                }
                 Some(group @ Named::Group(name)) if *group != typed => {
                     entries[position] = groupjid::encode(name, own).to_string();
                 }
@@ -177,10 +181,10 @@ fn holder(key: &str, entry: &str, own: &Domain) -> Option<Named> {
     }
 }
 
-fn missing(state: &State, key: &str, named: &Named) -> Invalid {
+fn missing(state: &State, own: &Domain, key: &str, named: &Named) -> Invalid {
     let what = match named {
         Named::Group(name) => format!("group {name:?}"),
-        account => format!("account for {account}"),
+        account => format!("account for {}", account.exact(own)),
     };
     let places = match state.properties.has_directory() {
         true => " here or in the directory",

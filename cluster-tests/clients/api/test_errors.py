@@ -69,7 +69,7 @@ def conflicts(api, own):
     own("POST /components", json={"name": "conference", "secret": "secret"}, status=[409])
     own("PUT /bookmarks/{room}", "tea", json={"everyone": True}, status=[409])
     own("PUT /communication-rules", json={"rules": [{"action": "deny", "from": "guests", "to": "anyone"}] * 1001}, status=[409])
-    own("POST /manifest", json={"properties": {"admin.authorizedJIDs": f"nobody@{DOMAIN}"}}, status=[409])
+    own("POST /manifest", json={"properties": {"admin.authorizedJIDs": ""}}, status=[409])
     api("PUT /groups/{groupName}", "Crew", json={"name": "Crew"}, headers={"If-Match": '"old"'}, status=[412])
     api("POST /groups", json={"name": "Once"}, headers={"Idempotency-Key": "1"})
     api("POST /groups", json={"name": "Twice"}, headers={"Idempotency-Key": "1"}, status=[422])

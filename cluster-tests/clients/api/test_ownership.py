@@ -73,6 +73,7 @@ def test_the_first_administrator_keeps_the_role_through_a_rename_and_leaves_it_t
 
 def test_every_list_of_jids_follows_an_account_in_any_spelling(node):
     create_user(node, "ann")
+    create_user(node, "bob")
     for key in JID_LISTS:
         set_property(node, key, f"Ann@Example.ORG, {jid('bob')}")
     rename(node, "ann", "anna")

@@ -78,8 +78,9 @@ def test_a_disabled_account_says_so(slapd, node, console):
 
 
 def test_a_mapped_vcard_and_rights_from_a_group_cannot_be_removed(slapd, node, console):
-    use(node, {"ldap.vcard-mapping": VCARD, ADMIN_GROUP: "Chiefs"})
+    use(node, {"ldap.vcard-mapping": VCARD})
     sync(slapd, node, change(dn("ann"), jpegPhoto=PHOTO), group("Chiefs", "ann"))
+    use(node, {ADMIN_GROUP: "Chiefs"})
     for tab, action in (("", "remove-avatar"), ("vcard", "delete-vcard"), ("published", "unpublish"), ("rights", "dismiss")):
         assert action not in console.actions(f"user?name=ann&tab={tab}")
     assert "edit-vcard" not in console.actions("user?name=ann&tab=vcard") and "<dt>Full name" in console.page("user?name=ann&tab=vcard")

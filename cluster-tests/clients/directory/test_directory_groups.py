@@ -100,8 +100,10 @@ def test_rights_follow_a_rename_and_end_with_the_group(slapd, node):
 
 
 def test_a_group_can_be_renamed_to_the_configured_admin_group(slapd, node):
+    # The group leaves the directory before a sync has created it.
+    slapd.modify(OPEN, group("Chiefs", "bob"))
     use(node, {ADMIN_GROUP: "Chiefs"})
-    sync(slapd, node, group("Candidates", "ann"))
+    sync(slapd, node, delete("Chiefs"), group("Candidates", "ann"))
     assert not is_admin(node, "ann", "pass of ann")
     sync(slapd, node, rename("Candidates", "Chiefs"))
     assert is_admin(node, "ann", "pass of ann")

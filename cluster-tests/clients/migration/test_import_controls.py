@@ -206,6 +206,6 @@ def test_plain_ldap_needs_a_setting_that_no_dump_provides(node, tmp_path):
 
 
 def test_groups_that_differ_only_in_case_raise_a_warning(node, tmp_path):
+    assert node.api("POST", "/groups", json={"name": "pupils"}).ok
     run(node, write_dump(tmp_path, {}, **SCHOOL))
-    assert node.api("POST", "/users/ann/groups/pupils").ok
     eventually(lambda: '"Pupils" and "pupils"' in run_cli(node, "cluster", "status").stdout, "the warning")

@@ -39,6 +39,7 @@ fn omitted_properties_stay_and_an_empty_list_removes_them() {
     for (media_type, body, stays) in [
         ("application/json", r#"{"password": "another one"}"#, true),
         ("application/json", r#"{"properties": null}"#, true),
+        ("application/json", r#"{"properties": false}"#, true),
         ("application/xml", "<user><name>Ann</name></user>", true),
         ("application/json", r#"{"properties": []}"#, false),
         ("application/xml", "<user><properties/></user>", false),

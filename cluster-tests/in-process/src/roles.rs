@@ -27,6 +27,7 @@ fn no_route_gives_a_role_to_a_name_that_nobody_has() {
     let node = TestNode::start();
     let typo = format!("{},{}", jid("admin"), jid("tobais"));
     let mut values = vec![(ADMINS, typo.clone()), (ADMIN_GROUP, "Nobody".into())];
+    values.push((ADMINS, "admin@other.example".into()));
     for key in JID_LISTS {
         values.extend([(key, typo.clone()), (key, group_jid("Nobody"))]);
     }

@@ -142,27 +142,27 @@ fn an_update_replaces_the_given_fields() {
     let cases = [
         (
             r#"{"name":"Crew"}"#,
-            r#""admins":["ann@example.org"],"members":["bob@example.org"],"shared":false"#,
-        ),
-        (
-            r#"{"shared":1}"#,
             r#""admins":["ann@example.org"],"members":["bob@example.org"],"shared":true"#,
         ),
         (
+            r#"{"shared":0}"#,
+            r#""admins":["ann@example.org"],"members":["bob@example.org"],"shared":false"#,
+        ),
+        (
             r#"{"admins":[]}"#,
-            r#""admins":[],"members":["bob@example.org"],"shared":false"#,
+            r#""admins":[],"members":["bob@example.org"],"shared":true"#,
         ),
         (
             r#"{"admins":[],"members":["ann"]}"#,
-            r#""admins":[],"members":["ann@example.org"],"shared":false"#,
+            r#""admins":[],"members":["ann@example.org"],"shared":true"#,
         ),
         (
             r#"{"admins":["bob"],"members":["bob","cyd"]}"#,
-            r#""admins":["bob@example.org"],"members":["cyd@example.org"],"shared":false"#,
+            r#""admins":["bob@example.org"],"members":["cyd@example.org"],"shared":true"#,
         ),
         (
             "<group><members/></group>",
-            r#""admins":["ann@example.org"],"members":[],"shared":false"#,
+            r#""admins":["ann@example.org"],"members":[],"shared":true"#,
         ),
     ];
     for (body, expected) in cases {
@@ -241,7 +241,7 @@ fn bad_changes_of_groups_are_refused() {
                 (404, UNKNOWN, "Could not find group", "Gone"),
             ),
             (
-                "GET",
+                "DELETE",
                 "/groups/crew",
                 "",
                 (404, UNKNOWN, "Could not find group", "crew"),
@@ -286,6 +286,7 @@ fn deleting_a_group_removes_its_memberships_and_roster_items() {
 #[test]
 fn many_groups_are_listed_in_chunks() {
     let node = Node::start();
+    users(&node, &["ann"]);
     let names: Vec<String> = (0..1500).map(|n| format!("group {n:04}")).collect();
     for some in names.chunks(500) {
         let body = format!(r#"{{"groupnames":["{}"]}}"#, some.join("\",\""));

@@ -103,7 +103,7 @@ fn joining_does_not_demote_and_leaving_removes_any_role() {
 fn groups_may_contain_unknown_users() {
     let node = Node::start();
     node.client()
-        .post("/users/future/groups/Crew")
+        .body("POST", "/groups", r#"{"name":"Crew","members":["future"]}"#)
         .assert_status(201);
     node.client()
         .post("/users/x@else.org/groups/Crew")

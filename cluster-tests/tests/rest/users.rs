@@ -320,7 +320,7 @@ fn an_update_sets_the_given_fields_and_replaces_properties() {
         .assert_status(200);
     assert_eq!(
         json(&node, "/users/mira"),
-        r#"{"username":"mira","name":"","email":"m@x","properties":[]}"#
+        r#"{"username":"mira","name":"","email":"m@x","properties":[{"key":"k","value":"v"}]}"#
     );
     node.client().body("PUT", "/users/mira", "<user><email/><name>M</name><properties><property key=\"a\" value=\"b\"/></properties></user>").assert_status(200);
     assert_eq!(

@@ -5,7 +5,7 @@ use crate::entities::codec::describe::{entity, list, readable};
 entity! {
     /// A group of users. In a listing of groups, admins and members are left out.
     pub struct Group("group") {
-        /// The name: any text, case-sensitive.
+        /// The name: any text. It must differ from the others in more than letter case.
         name: Option<String> => element("name"),
         /// What the group is for.
         description: Option<String> => element("description"),
@@ -30,7 +30,7 @@ entity! {
     /// A group of users, with its roster sharing settings. In a listing, admins and members are
     /// left out.
     pub struct SharedGroup("group") {
-        /// The name: any text, case-sensitive.
+        /// The name: any text. It must differ from the others in more than letter case.
         name: Option<String> => element("name"),
         /// What the group is for.
         description: Option<String> => element("description"),
