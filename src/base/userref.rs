@@ -87,7 +87,7 @@ pub fn reference(text: &str) -> Result<Reference, BadJid> {
     Ok(groupjid::decode(&jid).map_or_else(|| Reference::Jid(jid.into_bare()), Reference::Group))
 }
 
-/// The JID for an entry in a room's affiliation lists that does not name a group. With a dot it is
+/// The JID for an entry in a room's affiliation lists that names no group and no account. With a dot it is
 /// a domain, otherwise a local user.
 ///
 /// # Errors

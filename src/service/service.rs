@@ -133,7 +133,6 @@ impl Service {
         let rosters = RosterManager::new(&backend);
         let privacy = PrivacyManager::new(&backend);
         let messages = MessageManager::new(&backend, &archive);
-        let rooms = RoomManager::new(&backend);
         let shared_bookmarks = SharedBookmarkManager::new(&backend);
         let pubsub = PubSubManager::new(&backend);
         let profiles = ProfileManager::new(&backend, &quotas, &pubsub);
@@ -147,6 +146,7 @@ impl Service {
         let oidc = OidcManager::new(&backend, &auth, &login_gate);
         let webhooks = WebhookManager::new(&backend, &feed);
         let patches = PatchManager::new(&backend, &api_keys, &properties, &users, &webhooks);
+        let rooms = RoomManager::new(&backend, &patches);
         let manifests = ManifestManager::new(
             &backend,
             &federation,

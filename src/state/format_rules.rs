@@ -389,6 +389,9 @@ since! {
     records_chosen_retention,
     /// The files of a deleted account always pass to the server, and return when it is undeleted.
     keeps_files_of_deleted_accounts,
+    /// The definition of a room can omit fields, which keep their values if a reset would weaken the room, and can have
+    /// names that are an account or else a domain.
+    resolves_room_writes,
 }
 
 #[cfg(test)]

@@ -220,7 +220,7 @@ def edit_everything(node):
         "user edit ann --property=desk=7 --property=shift=day",
         "user edit ann --property=desk --name=Ann",
         "group edit Crew --member=eve --member=ann --shared-with-group=Contractors",
-        "room edit board --member=Crew --outcast-group=Contractors --allow-pm=NONE",
+        "room edit board --member= --member-group=Crew --outcast-group=Contractors --allow-pm=NONE",
         "room edit board --broadcast-presence-role=Moderator --max-users=-1",
         "bookmark edit board --user=ann",
         "key edit portal --requests=5 --expires=never",
@@ -228,7 +228,7 @@ def edit_everything(node):
         cli_output(node, *command.split())
     run_cli(node, "room", "edit", "board", "--file=-", "--max-users=9", stdin="<chatRoom><subject>May</subject></chatRoom>", check=True)
 
-    for mistake in ("room edit board --outcast-group=contractors", "room create lobby --outcast-group=contractors"):
+    for mistake in ("room edit board --outcast-group=Contracters", "room create lobby --outcast-group=Contracters"):
         assert run_cli(node, *mistake.split()).returncode == 3
 
     for path, expected in {
@@ -263,7 +263,6 @@ def test_a_name_that_another_list_keeps_gets_a_warning(node):
 
     for options, warning in {
         "--member-group=Banned": "Banned is not added to memberGroups, because it is in outcastGroups",
-        "--owner=admin --owner=Banned": "Banned is not added to owners, because it is in outcastGroups",
         "--member=cem": "cem is not added to members, because it is in admins",
         "--member=dan --outcast=dan": "dan is not added to members, because it is in outcasts",
     }.items():
@@ -273,12 +272,12 @@ def test_a_name_that_another_list_keeps_gets_a_warning(node):
     assert (room["affiliations"], room["groupAffiliations"]) == ({"admin": "owner", "cem": "admin", "dan": "outcast"}, {"Banned": "outcast"})
 
 
-def test_create_many_warns_of_unknown_groups_in_a_bounded_number_of_headers(node):
-    rooms = [{"roomName": f"team{number}", "outcastGroups": [f"Typo{number // 2}"]} for number in range(20)]
+def test_create_many_warns_of_unknown_users_in_a_bounded_number_of_headers(node):
+    rooms = [{"roomName": f"team{number}", "outcasts": [f"typo{number // 2}"]} for number in range(20)]
     warnings = run_cli(node, "room", "create-many", "--file=-", stdin=json.dumps({"chatRooms": rooms}), check=True).stderr.splitlines()
 
     assert warnings == [
-        *(f"hearth: warning: there is no group Typo{number}, so it is stored as a user" for number in range(5)),
+        *(f"hearth: warning: there is no account for typo{number}" for number in range(5)),
         "hearth: warning: further warnings are omitted",
     ]
 

@@ -33,6 +33,7 @@ mod patches;
 mod privacy_lists;
 mod retraction;
 mod roles;
+mod room_writes;
 mod rooms;
 mod shared_bookmarks;
 mod silences;

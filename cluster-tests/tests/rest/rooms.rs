@@ -154,7 +154,7 @@ fn the_old_form_of_lists_is_read() {
 }
 
 #[test]
-fn missing_fields_are_reset() {
+fn missing_fields_are_reset_unless_they_protect_the_room() {
     let (_node, client) = with_group();
     post(&client, FULL_JSON).assert_status(201);
     client
@@ -169,7 +169,7 @@ fn missing_fields_are_reset() {
     let dates = room.as_object_mut().unwrap();
     dates.remove("creationDate");
     dates.remove("modificationDate");
-    let bare = r#"{"roomName":"tea","maxUsers":0,"persistent":false,"publicRoom":false,"registrationEnabled":false,"canAnyoneDiscoverJID":false,"canOccupantsChangeSubject":false,"canOccupantsInvite":false,"canChangeNickname":false,"logEnabled":false,"loginRestrictedToNickname":false,"membersOnly":false,"moderated":false,"broadcastPresenceRoles":[],"owners":["admin@example.org"],"admins":[],"members":[],"outcasts":[],"ownerGroups":[],"adminGroups":[],"memberGroups":[],"outcastGroups":[],"allowPM":"anyone"}"#;
+    let bare = r#"{"roomName":"tea","password":"kettle","maxUsers":12,"persistent":true,"publicRoom":false,"registrationEnabled":false,"canAnyoneDiscoverJID":false,"canOccupantsChangeSubject":false,"canOccupantsInvite":false,"canChangeNickname":false,"logEnabled":true,"loginRestrictedToNickname":true,"membersOnly":true,"moderated":true,"broadcastPresenceRoles":["moderator","visitor"],"owners":["ann@example.org"],"admins":["bob@example.org"],"members":["cid@example.org","dan@example.org"],"outcasts":["eve@example.org"],"ownerGroups":[],"adminGroups":[],"memberGroups":["Brewers"],"outcastGroups":[],"allowPM":"moderators"}"#;
     assert_eq!(
         room,
         serde_json::from_str::<serde_json::Value>(bare).unwrap()
@@ -181,7 +181,7 @@ fn odd_values_become_defaults() {
     let (_node, client) = with_group();
     post(
         &client,
-        r#"{"roomName":"tea","maxUsers":-5,"allowPM":"JUNK","password":"","unknown":1}"#,
+        r#"{"roomName":"tea","maxUsers":-5,"allowPM":"","password":"","unknown":1}"#,
     )
     .assert_status(201);
     let tea = room(&client, "tea");
@@ -189,18 +189,15 @@ fn odd_values_become_defaults() {
         (&tea["maxUsers"], &tea["allowPM"], &tea["password"]),
         (&0.into(), &"anyone".into(), &"".into())
     );
-    let names = r#"{"roomName":"tea","owners":["Ann","ann.example","Brewers"],"admins":["BOB@Example.org/desk"],"members":["adnmqp8=@example.org"],"adminGroups":["cid"]}"#;
+    let names = r#"{"roomName":"tea","owners":["Ann","ann.example","Brewers"],"admins":["BOB@Example.org/desk"],"members":["adnmqp8=@example.org"],"adminGroups":["brewers"]}"#;
     post(&client, names).assert_status(201);
     let tea = room(&client, "tea");
     assert_eq!(
         tea["owners"],
-        serde_json::json!(["ann@example.org", "ann.example"])
+        serde_json::json!(["ann@example.org", "ann.example", "brewers@example.org"])
     );
-    assert_eq!(tea["ownerGroups"], serde_json::json!(["Brewers"]));
-    assert_eq!(
-        tea["admins"],
-        serde_json::json!(["bob@example.org", "cid@example.org"])
-    );
+    assert_eq!(tea["adminGroups"], serde_json::json!(["Brewers"]));
+    assert_eq!(tea["admins"], serde_json::json!(["bob@example.org"]));
 }
 
 #[test]
@@ -307,7 +304,7 @@ fn a_user_named_without_a_domain_keeps_the_highest_affiliation() {
     for (lists, owner) in [
         (r#""admins":["admin"]"#, "admin@example.org"),
         (
-            r#""outcasts":["admin"],"members":["admin"]"#,
+            r#""admins":["admin"],"members":["admin"]"#,
             "admin@example.org",
         ),
         (
@@ -384,7 +381,7 @@ fn bad_rooms_are_refused() {
         "tea",
     );
     illegal(
-        post(&client, r#"{"roomName":"Tea","memberGroups":["a b"]}"#),
+        post(&client, r#"{"roomName":"Tea","members":["a b"]}"#),
         "Unable to parse value as jid: a b",
         "tea",
     );

@@ -195,7 +195,7 @@ fn property_changes(typed: &[String]) -> Value {
     changes.collect()
 }
 
-/// Replaces the names of groups in a room with their JIDs. Openfire's API would store an unknown name as a user.
+/// Replaces the names of groups in a room with their JIDs. A node of release 0.7 would store an unknown name as a user.
 pub(crate) fn require_groups(room: &mut JsonObject) {
     let lists = room
         .iter_mut()

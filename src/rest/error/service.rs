@@ -64,6 +64,7 @@ impl From<Refusal> for ApiError {
             Refusal::UserNotFound(name) => UserNotFound.about(name),
             Refusal::GroupNotFound(name) => GroupNotFound.about(name),
             Refusal::FileNotFound(id) => FileNotFound.about(id.to_string()),
+            Refusal::CreationWeakensRoom => NotAllowed.with(refusal.to_string(), ""),
             Refusal::RoomNotFound(name) => RoomNotFound.about(name),
             Refusal::KeyNotFound(name) => KeyNotFound.about(name),
             Refusal::KeyExists(name) => KeyExists.about(name),

@@ -8,7 +8,7 @@ use super::rooms::lookup::{Invite, JidOrName, RoomPath, item};
 use crate::entities::{Admins, AffiliationList, Format, Members, Outcasts, Owners};
 
 text_segment! {
-    /// A group; letter case matters
+    /// A group
     Group = "groupname", example "Night Shift"
 }
 
@@ -97,7 +97,8 @@ async fn list(
 /// Replace the users and groups with an affiliation.
 ///
 /// Anyone missing from the new list loses this affiliation, and anyone in it is removed from the other lists. The body
-/// is keyed by the name of the list: `{"owners":["mira"]}`, or `<owners><owner>mira</owner></owners>`.
+/// is keyed by the name of the list: `{"owners":["mira"]}`, or `<owners><owner>mira</owner></owners>`. A domain
+/// that the list already has stays one, even if an account has the same name.
 ///
 /// # Errors
 /// - `IllegalArgument`, `Unable to parse value as jid: …`
@@ -201,9 +202,7 @@ impl Grant {
         let own = call.service.domain();
         let address = named.address();
         call.warn_of(|state| {
-            let target = address
-                .as_ref()
-                .map(|address| (address, self.0.affiliation));
+            let target = address.as_ref().map(|address| self.0.list(address));
             let readings = names.iter().filter_map(|name| match name {
                 AffiliateName::Any(text) => Some((*text, name.reading(state, own, target)?)),
                 _ => None,

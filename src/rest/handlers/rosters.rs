@@ -21,7 +21,9 @@ text_segment! {
 impl Contact {
     /// `None` for an invalid JID, which is in no roster. An unknown owner is reported first.
     async fn jid(&self, call: &Call, owner: &LocalUser) -> Result<Option<BareJid>> {
-        let jid = BareJid::parse(self).ok();
+        let rosters = &call.service.rosters;
+        let account = rosters.account_named(&call.caller, &owner.name, self);
+        let jid = account.await?.or_else(|| BareJid::parse(self).ok());
         if jid.is_none() {
             owner.find(&*call.state().await?)?;
         }
@@ -51,8 +53,8 @@ async fn get(call: &Call, Path(owner): Path<Username>) -> Result<Listing<Roster>
 
 /// Add a contact.
 ///
-/// Only `jid` is required. No subscription request is sent to the contact, and the user's clients see the item
-/// immediately.
+/// Only `jid` is required. Without an `@`, it is the account of that name, or else a domain. No subscription request is
+/// sent to the contact, and the user's clients see the item immediately.
 ///
 /// # Errors
 /// - `IllegalArgument`, `JID is null`: `jid` is missing.
@@ -72,14 +74,18 @@ async fn create(
     let name = owner.user.local().ok_or_else(|| unknown_owner(&owner))?;
     let mut body = body?.0.unwrap_or_default();
 
-    // COMPAT(openfire): a JID without an `@` is a domain.
+    let rosters = &call.service.rosters;
+    let typed = body.jid.as_deref().unwrap_or_default();
+    let account = rosters.account_named(&call.caller, name, typed).await?;
+    body.jid = account.map(|jid| jid.to_string()).or(body.jid);
+
+    // COMPAT(openfire): any other JID without an `@` is a domain.
     let text = body.jid.as_deref().unwrap_or_default();
     let contact =
         BareJid::parse(text).map(|jid| (text, Named::of_jid(&jid, call.service.domain())));
     call.warn_of(|state| call.doubtful_names(state, contact.iter().cloned()))
         .await;
 
-    let rosters = &call.service.rosters;
     let added = rosters.add_contact(&call.caller, name, body.jid.take(), from_entity(body));
     added.await.reword(|error| match error {
         ServiceError::Refused(Refusal::UserNotFound(_)) => Some(unknown_owner(&owner)),

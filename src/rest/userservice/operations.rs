@@ -31,22 +31,25 @@ pub(crate) async fn run(
         Operation::Disable => service.auth.lock_user(caller, username?).await?,
         Operation::Enable => service.auth.unlock_user(caller, username?).await?,
         Operation::AddContact => {
-            let (jid, item) = roster_item(parameters)?;
+            let username = username?;
+            let (jid, item) = roster_item(service, caller, &username, parameters).await?;
             service
                 .rosters
-                .add_contact(caller, &username?, Some(jid.to_string()), item)
+                .add_contact(caller, &username, Some(jid.to_string()), item)
                 .await?;
         }
         Operation::UpdateContact => {
-            let (jid, item) = roster_item(parameters)?;
+            let username = username?;
+            let (jid, item) = roster_item(service, caller, &username, parameters).await?;
             service
                 .rosters
-                .update_contact(caller, &username?, jid, Some(item), OmittedFields::Clear)
+                .update_contact(caller, &username, jid, Some(item), OmittedFields::Clear)
                 .await?;
         }
         Operation::DeleteContact => {
-            let (jid, _) = roster_item(parameters)?;
-            remove(service, caller, &username?, jid).await?;
+            let username = username?;
+            let (jid, _) = roster_item(service, caller, &username, parameters).await?;
+            remove(service, caller, &username, jid).await?;
         }
     }
     Ok(Reply::done())
@@ -106,13 +109,22 @@ async fn update(
         .await
 }
 
-fn roster_item(parameters: UserServiceParameters) -> Result<(BareJid, Item), Code> {
+async fn roster_item(
+    service: &Service,
+    caller: &Caller,
+    owner: &Localpart,
+    parameters: UserServiceParameters,
+) -> Result<(BareJid, Item), Reply> {
     let jid = parameters.item_jid.ok_or(Code::Illegal)?;
-    let jid = BareJid::parse(&jid).map_err(|_| Code::Illegal)?;
+    let account = service.rosters.account_named(caller, owner, &jid).await?;
+    let jid = account
+        .or_else(|| BareJid::parse(&jid).ok())
+        .ok_or(Code::Illegal)?;
+
     let subscription = match parameters.subscription.as_deref() {
         None => 0,
         Some(text @ ("-1" | "0" | "1" | "2" | "3")) => text.parse().map_err(|_| Code::Illegal)?,
-        Some(_) => return Err(Code::Illegal),
+        Some(_) => return Err(Code::Illegal.into()),
     };
 
     let item = Item {

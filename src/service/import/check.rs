@@ -443,6 +443,7 @@ pub fn room(room: Room, server: &Domain) -> Checked<Definition> {
         affiliations,
         invite: false,
         imported: Some(imported),
+        overwrite: None,
     })
 }
 

@@ -274,6 +274,7 @@ fn is_same_room(old: &StoredRoom, new: &Definition) -> bool {
 fn has_same_affiliations(old: &StoredRoom, new: &Definition) -> bool {
     let wanted = new.affiliations.iter().map(|one| match &one.name {
         UserOrGroup::Jid(jid) => (Affiliate::User(jid.bare.clone()), one.affiliation),
+        UserOrGroup::Bare(name) => (Affiliate::User(name.account().clone()), one.affiliation),
         UserOrGroup::Group(name) | UserOrGroup::Either(name, _) => {
             (Affiliate::Group(name.clone()), one.affiliation)
         }

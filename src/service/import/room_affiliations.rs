@@ -21,6 +21,10 @@ impl ImportRun<'_> {
         room.affiliations.retain(|one| {
             let (name, reason) = match &one.name {
                 UserOrGroup::Jid(jid) => (jid.to_string(), self.jid_skip_reason(&jid.bare)),
+                UserOrGroup::Bare(name) => (
+                    name.account().to_string(),
+                    self.jid_skip_reason(name.account()),
+                ),
                 UserOrGroup::Group(name) | UserOrGroup::Either(name, _) => {
                     if one.affiliation == Affiliation::Outcast && self.is_lost_ban(name) {
                         return true;
@@ -118,6 +122,7 @@ impl ImportRun<'_> {
         let was_skipped = |one: &&AffiliationEntry| {
             let affiliate = affiliate_name(&match &one.name {
                 UserOrGroup::Jid(jid) => Affiliate::User(jid.bare.clone()),
+                UserOrGroup::Bare(name) => Affiliate::User(name.account().clone()),
                 UserOrGroup::Group(name) | UserOrGroup::Either(name, _) => {
                     Affiliate::Group(name.clone())
                 }

@@ -1,8 +1,8 @@
 //! Reads a name that a person has typed, in the console or on the command line.
 //!
 //! `emil.berg` can be a group, an account or a domain. The first of these that exists is meant, except that a trailing dot
-//! always means a domain. Openfire's API and manifests are written by programs, and have
-//! [readings of their own](hearth_base::userref).
+//! always means a domain. In Openfire's API and in manifests, groups have lists of their
+//! own, and are never confused with [users](hearth_state::rooms::BareName).
 
 mod stored;
 #[cfg(test)]

@@ -58,7 +58,7 @@ impl Drop for Ticket<'_> {
 impl PatchManager {
     /// Calls `attempt` with the current state until it has not conflicted with another write to `item`. It must execute
     /// one command, for the caller that it is given.
-    pub(super) async fn until_no_conflict(
+    pub(crate) async fn until_no_conflict(
         &self,
         caller: &Caller,
         item: Item,

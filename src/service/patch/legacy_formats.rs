@@ -159,5 +159,6 @@ fn whole_room(room: &Room, patch: &rooms::Patch) -> rooms::Command {
             .collect(),
         invite: patch.invite,
         imported: None,
+        overwrite: None,
     }))
 }

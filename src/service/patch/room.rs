@@ -6,7 +6,7 @@ use hearth_base::jid::Domain;
 use hearth_state::affiliations::{Affiliate, Affiliation};
 use hearth_state::rooms::{
     Address, AffiliationEntry, AllowPm, Command as Rooms, Definition, Password, Patch as RoomPatch,
-    Role, Room, RoomOrigin, Settings, SettingsPatch, UserOrGroup,
+    Role, Room, RoomOrigin, Settings, SettingsPatch,
 };
 use hearth_state::{Command, Refusal, State};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::schema::list_of;
 use super::{Document, Patch, PatchManager, creates, jid_of, user_key};
-use crate::rooms::{NAME_MAX, TEXT_MAX, default_owner, may_create};
+use crate::rooms::{NAME_MAX, TEXT_MAX, default_owner, is_banned_group, may_create};
 use crate::{AuditText, Caller, Invalid, ServiceError};
 
 /// The settings and the affiliations of a room.
@@ -90,7 +90,7 @@ fn affiliations_schema(_: &mut SchemaGenerator) -> Schema {
 
 impl Default for RoomDocument {
     fn default() -> Self {
-        Self::with_settings(&Settings::initial(RoomOrigin::Document))
+        Self::with_settings(&Settings::initial(RoomOrigin::Administrator))
     }
 }
 
@@ -217,13 +217,9 @@ fn affiliations(
 }
 
 pub(super) fn entry(affiliate: Affiliate, affiliation: Affiliation) -> AffiliationEntry {
-    let name = match affiliate {
-        Affiliate::User(jid) => UserOrGroup::Jid(jid.into()),
-        Affiliate::Group(name) => UserOrGroup::Group(name),
-    };
     AffiliationEntry {
         affiliation,
-        name,
+        name: affiliate.into(),
         must_be_unique: false,
     }
 }
@@ -247,7 +243,12 @@ impl PatchManager {
                 own,
             ))
         };
-        let patch = self.with_removals(caller, patch, stored).await?;
+        let mut patch = self.with_removals(caller, patch, stored).await?;
+
+        if patch.entries(RoomDocument::GROUPS).next().is_some() {
+            let state = self.backend.read_for(caller).await?;
+            patch = patch.with_group_names(&state, |name| is_banned_group(name, &state))?;
+        }
         if creates(caller) {
             return self.create_room(caller, address, &patch, invite).await;
         }
@@ -291,12 +292,8 @@ impl PatchManager {
             .first()
             .is_none_or(|first| first.affiliation != Affiliation::Owner)
         {
-            let owner = AffiliationEntry {
-                affiliation: Affiliation::Owner,
-                name: default_owner(own)?,
-                must_be_unique: false,
-            };
-            affiliations.insert(0, owner);
+            let owner = default_owner(&state, own).ok_or(Refusal::LastOwner)?;
+            affiliations.insert(0, entry(Affiliate::User(owner), Affiliation::Owner));
         }
 
         let values = patch.apply(&address.room, &RoomDocument::default())?;
@@ -311,6 +308,7 @@ impl PatchManager {
             affiliations,
             invite,
             imported: None,
+            overwrite: None,
         };
 
         let summary = format!("created new MUC room {}", address.room);

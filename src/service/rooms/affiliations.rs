@@ -2,10 +2,10 @@
 
 use hearth_state::Command;
 use hearth_state::affiliations::Affiliation;
-use hearth_state::rooms::{Command as Chat, Grant};
+use hearth_state::rooms::{Address, Command as Chat, Grant};
 
 use super::RoomManager;
-use super::names::{AffiliateName, NamedRoom};
+use super::names::{AffiliateName, EditedList, ListEdit, NamedRoom};
 use crate::backend::Request;
 use crate::{AuditText, Caller, ServiceError};
 
@@ -17,6 +17,19 @@ pub struct GrantOptions {
     pub replace: bool,
     /// Whether to invite those who did not have it before.
     pub invite: bool,
+}
+
+impl GrantOptions {
+    pub fn list(self, room: &Address) -> EditedList<'_> {
+        EditedList {
+            room,
+            affiliation: self.affiliation,
+            edit: match self.replace {
+                true => ListEdit::Replace,
+                false => ListEdit::Add,
+            },
+        }
+    }
 }
 
 impl RoomManager {
@@ -43,7 +56,7 @@ impl RoomManager {
         let address = self.address(caller, room).await?;
         let state = self.backend.read_for(caller).await?;
         let parse = |name: &AffiliateName| {
-            name.parse_affiliate((&state, self.backend.domain()), &address, affiliation)
+            name.parse_affiliate(&state, self.backend.domain(), options.list(&address))
         };
         let parsed = names.iter().map(parse).collect::<Result<_, _>>()?;
         drop(state);
@@ -89,8 +102,12 @@ impl RoomManager {
         target.parse(self.backend.domain())?;
         let address = self.address(caller, room).await?;
         let state = self.backend.read_for(caller).await?;
-        let name =
-            target.parse_affiliate((&state, self.backend.domain()), &address, affiliation)?;
+        let list = EditedList {
+            room: &address,
+            affiliation,
+            edit: ListEdit::Remove,
+        };
+        let name = target.parse_affiliate(&state, self.backend.domain(), list)?;
         drop(state);
         let text = AuditText::with_details(
             format!(

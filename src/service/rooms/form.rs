@@ -1,52 +1,64 @@
-//! A room as specified by an API client, and the validation that needs no state.
+//! A room as specified by a client of Openfire's API, and its validation.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{Domain, Localpart};
-use hearth_base::userref::local_user;
+use hearth_state::State;
 use hearth_state::affiliations::Affiliation;
 use hearth_state::rooms::{
-    Address, AffiliationEntry, AllowPm, Definition, Password, Role, Settings, UserOrGroup,
+    Address, AffiliationEntry, AffiliationList, AllowPm, Definition, Overwrite, Password, Role,
+    Settings, SettingsPatch, UserOrGroup,
 };
 use hearth_state::services::domain_of;
 
-use super::names::{AffiliateName, parse_listed};
+use super::names::{NamedRoom, parse_listed_group, parse_listed_user};
+use super::permissions::default_owner;
 use crate::Invalid;
+use crate::names::Named;
 
 /// The longest natural name and password, in characters.
 pub(crate) const NAME_MAX: usize = 1_000;
 /// The longest description, subject and reason, in characters.
 pub(crate) const TEXT_MAX: usize = 4_000;
 
-/// Users and groups that get the same affiliation.
+/// Users and groups that get the same affiliation. `None` is an omitted list.
 #[derive(Clone, Debug, Default)]
 pub struct Affiliates {
-    pub users: Vec<String>,
-    pub groups: Vec<String>,
+    pub users: Option<Vec<String>>,
+    pub groups: Option<Vec<String>>,
 }
 
-/// A room as specified by an API client. Omitted fields are false, 0 or empty.
+/// A room as specified by an API client. An omitted field is `None`, and is false, 0 or empty unless the room
+/// [keeps its value](Overwrite).
 #[derive(Clone, Debug, Default)]
 pub struct RoomForm {
     pub name: Option<String>,
     /// The boolean settings. The other settings are the fields below.
-    pub flags: Settings,
+    pub switches: SettingsPatch,
     pub natural_name: Option<String>,
     pub description: Option<String>,
     pub password: Option<Password>,
     /// Zero or less means unlimited.
-    pub max_users: i32,
-    pub broadcast: Vec<String>,
+    pub max_users: Option<i32>,
+    pub broadcast: Option<Vec<String>>,
     pub allow_pm: Option<String>,
     pub subject: Option<String>,
     pub created: Option<Timestamp>,
     pub modified: Option<Timestamp>,
-    /// If this lists no user, the account `admin` becomes an owner.
     pub owners: Affiliates,
     pub admins: Affiliates,
     pub members: Affiliates,
     pub outcasts: Affiliates,
+}
+
+/// What the writer of a form wants, if the room exists.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Intent {
+    /// The room is overwritten, unless that would weaken it.
+    Create,
+    Replace,
 }
 
 impl RoomForm {
@@ -57,34 +69,61 @@ impl RoomForm {
         Some(canonical.unwrap_or_else(|_| name.clone()))
     }
 
-    /// Validates the form and builds the room's definition. The caller sets what depends on the
-    /// state: whether creation is permitted, and whether a missing service is created too.
-    /// `is_group` says whether a group of the given name exists.
+    /// The entries of the lists of users that the room does not have yet, each with what it would stand for.
+    pub fn new_users(&self, service: &str, state: &State, server: &Domain) -> Vec<(&str, Named)> {
+        let room = NamedRoom::new(service, self.name.as_deref().unwrap_or_default(), server);
+        let room = room.find(state).ok().map(|(_, room)| Arc::as_ref(room));
+
+        let mut found = Vec::new();
+        for list in AffiliationList::all().filter(|list| !list.has_groups) {
+            for text in self.list(list).unwrap_or_default() {
+                let Ok(name) = parse_listed_user(text, list.affiliation, state, server) else {
+                    continue;
+                };
+
+                let affiliate = name.meaning(state, room.map(|room| (room, list.affiliation)));
+                if room.is_none_or(|room| room.affiliations.of(&affiliate).is_none()) {
+                    found.push((text.as_str(), Named::of_affiliate(&affiliate, server)));
+                }
+            }
+        }
+        found
+    }
+
+    /// Validates the form and builds the room's definition. The caller sets whether creation is permitted, and whether a
+    /// missing service is created too.
     pub(super) fn check(
         self,
         service: &str,
+        intent: Intent,
+        state: &State,
         server: &Domain,
-        is_group: impl Fn(&str) -> bool,
     ) -> Result<Definition, Invalid> {
-        let affiliations = without_conflicts(self.affiliations(server)?, is_group);
+        let affiliations = self.affiliations(state, server)?;
+        let omitted_lists = AffiliationList::all().filter(|list| self.list(*list).is_none());
+        let omitted_lists = Vec::from_iter(omitted_lists);
+        let lists_owner = self.owners.users.iter().flatten().next().is_some();
+
         let domain = domain_of(service, server);
         let service = domain.ok_or_else(|| Invalid::ServiceName(service.to_owned()))?;
         let name = self.name.ok_or(Invalid::Missing("roomName"))?;
         let room = Localpart::parse(&name).map_err(|_| Invalid::RoomName(name))?;
+
         let text = |text: Option<String>, what, max| bounded(text, what, max, &room);
         let password = self.password.as_ref().map_or("", Password::expose);
         Invalid::check_length(password, NAME_MAX, "password", &room)?;
-        let allow_pm = self.allow_pm.as_deref().map(AllowPm::from_name);
+        let given = SettingsPatch {
+            natural_name: text(self.natural_name, "naturalName", NAME_MAX)?.map(Some),
+            description: text(self.description, "description", TEXT_MAX)?.map(Some),
+            password: self.password.map(Some),
+            max_users: self.max_users.map(|max| u32::try_from(max).unwrap_or(0)),
+            broadcast: self.broadcast.as_deref().map(roles).transpose()?,
+            allow_pm: self.allow_pm.as_deref().map(allow_pm).transpose()?,
+            ..self.switches
+        };
+
         Ok(Definition {
-            settings: Settings {
-                natural_name: text(self.natural_name, "naturalName", NAME_MAX)?,
-                description: text(self.description, "description", TEXT_MAX)?,
-                password: self.password,
-                max_users: u32::try_from(self.max_users).unwrap_or(0),
-                broadcast: roles(&self.broadcast)?,
-                allow_pm: allow_pm.unwrap_or_default(),
-                ..self.flags
-            },
+            settings: given.applied_to(&Settings::default()),
             subject: text(self.subject, "subject", TEXT_MAX)?,
             created: self.created,
             modified: self.modified,
@@ -94,81 +133,76 @@ impl RoomForm {
             permitted: false,
             invite: false,
             imported: None,
+            overwrite: Some(Overwrite {
+                omitted_settings: given.omitted_positions(),
+                omitted_lists,
+                default_owner: default_owner(state, server).filter(|_| !lists_owner),
+                is_creation: intent == Intent::Create,
+            }),
         })
     }
 
-    fn affiliations(&self, server: &Domain) -> Result<Vec<AffiliationEntry>, Invalid> {
+    fn list(&self, list: AffiliationList) -> Option<&[String]> {
+        let affiliates = match list.affiliation {
+            Affiliation::Owner => &self.owners,
+            Affiliation::Admin => &self.admins,
+            Affiliation::Member => &self.members,
+            Affiliation::Outcast => &self.outcasts,
+        };
+
+        match list.has_groups {
+            true => affiliates.groups.as_deref(),
+            false => affiliates.users.as_deref(),
+        }
+    }
+
+    fn affiliations(
+        &self,
+        state: &State,
+        server: &Domain,
+    ) -> Result<Vec<AffiliationEntry>, Invalid> {
         let mut entries = Vec::new();
-        let lists = [&self.owners, &self.admins, &self.members, &self.outcasts];
-        for (affiliation, listed) in Affiliation::ALL.into_iter().zip(lists) {
-            let entry = |once| {
-                move |name| AffiliationEntry {
-                    affiliation,
-                    name,
-                    must_be_unique: once,
-                }
+        for list in AffiliationList::all() {
+            let affiliation = list.affiliation;
+            let parse = |text: &String| match list.has_groups {
+                true => parse_listed_group(text, affiliation, state),
+                false => parse_listed_user(text, affiliation, state, server),
             };
-            let mut listed_users = users(&listed.users, server)?;
-            if affiliation == Affiliation::Owner && listed_users.is_empty() {
-                listed_users.push(default_owner(server)?);
-            }
-            entries.extend(listed_users.into_iter().map(entry(true)));
-            for group in &listed.groups {
-                entries.push(entry(false)(AffiliateName::Any(group).parse(server)?));
-            }
+            let names = self.list(list).unwrap_or_default().iter().map(parse);
+            let names = without_other_resources(names.collect::<Result<_, _>>()?);
+
+            entries.extend(names.into_iter().map(|name| AffiliationEntry {
+                affiliation,
+                name,
+                must_be_unique: !list.has_groups,
+            }));
         }
         Ok(entries)
     }
 }
 
-/// Drops an entry if an earlier one has the same user and only one of the two is written without a
-/// domain, so the highest affiliation wins.
-///
-/// COMPAT(openfire): listing a user twice with the domain is an error, which the state detects.
-/// Openfire reads a bare name as a domain, so there it conflicts with no user.
-fn without_conflicts(
-    entries: Vec<AffiliationEntry>,
-    is_group: impl Fn(&str) -> bool,
-) -> Vec<AffiliationEntry> {
-    let mut seen = BTreeMap::new();
-    let mut is_first = |entry: &AffiliationEntry| {
-        let (user, is_bare) = match &entry.name {
-            UserOrGroup::Jid(jid) if entry.must_be_unique => (&jid.bare, false),
-            UserOrGroup::Either(name, Some(user)) if entry.must_be_unique && !is_group(name) => {
-                (user, true)
-            }
-            // The state has its own rule for lists of groups.
-            _ => return true,
-        };
-        *seen.entry(user.clone()).or_insert(is_bare) == is_bare
-    };
-    entries
-        .into_iter()
-        .filter(|entry| is_first(entry))
-        .collect()
-}
-
-/// Parses a list of users. JIDs that differ only in their resource count as one user.
-fn users(list: &[String], server: &Domain) -> Result<Vec<UserOrGroup>, Invalid> {
+/// JIDs that differ only in their resource count as one user.
+fn without_other_resources(mut names: Vec<UserOrGroup>) -> Vec<UserOrGroup> {
     let mut resources = BTreeMap::new();
-    let mut users = Vec::with_capacity(list.len());
-    for text in list {
-        let name = parse_listed(text, server)?;
-        if let UserOrGroup::Jid(jid) = &name {
-            let first = resources.entry(jid.bare.clone());
-            if *first.or_insert_with(|| jid.resource.clone()) != jid.resource {
-                continue;
-            }
-        }
-        users.push(name);
-    }
-    Ok(users)
+    names.retain(|name| {
+        let UserOrGroup::Jid(jid) = name else {
+            return true;
+        };
+        let first = resources.entry(jid.bare.clone());
+        *first.or_insert_with(|| jid.resource.clone()) == jid.resource
+    });
+    names
 }
 
-/// The owner of a room that lists none. The account need not exist.
-pub(crate) fn default_owner(server: &Domain) -> Result<UserOrGroup, Invalid> {
-    let admin = local_user("admin", server).map_err(|_| Invalid::Jid("admin".into()))?;
-    Ok(UserOrGroup::Jid(admin.into()))
+/// Parses the value case-insensitively. An empty one is the default.
+fn allow_pm(name: &str) -> Result<AllowPm, Invalid> {
+    let value = AllowPm::from_name(name);
+    if name.is_empty() || value.as_str().eq_ignore_ascii_case(name) {
+        return Ok(value);
+    }
+
+    let problem = "must be anyone, participants, moderators or none";
+    Err(Invalid::field(["allowPM"], problem))
 }
 
 /// Parses role names case-insensitively, dropping duplicates.
@@ -197,20 +231,22 @@ fn bounded(
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
-    use hearth_base::jid::{BareJid, Jid};
+    use hearth_base::jid::Jid;
+    use hearth_state::testing::{World, domain};
 
     use super::*;
-
-    fn server() -> Domain {
-        Domain::parse("example.org").unwrap()
-    }
 
     fn jid(text: &str) -> UserOrGroup {
         UserOrGroup::Jid(Jid::parse(text).unwrap())
     }
 
+    fn check_in(service: &str, form: RoomForm) -> Result<Definition, Invalid> {
+        let world = World::with_users(&[]);
+        form.check(service, Intent::Create, &world.state, &domain())
+    }
+
     fn check(form: RoomForm) -> Result<Definition, Invalid> {
-        form.check("conference", &server(), |name| name == "crew")
+        check_in("conference", form)
     }
 
     fn form() -> RoomForm {
@@ -221,80 +257,12 @@ mod tests {
     }
 
     #[test]
-    fn a_room_without_owners_belongs_to_admin() {
-        let checked = check(RoomForm {
-            owners: Affiliates {
-                users: vec![],
-                groups: vec!["Crew".into()],
-            },
-            ..form()
-        })
-        .unwrap();
-        assert_eq!(checked.address.room, "tea");
-        let owners: Vec<_> = checked
-            .affiliations
-            .into_iter()
-            .map(|entry| (entry.affiliation, entry.name, entry.must_be_unique))
-            .collect();
-        let crew = UserOrGroup::Either(
-            "Crew".into(),
-            Some(BareJid::parse("crew@example.org").unwrap()),
-        );
-        assert_eq!(
-            owners,
-            [
-                (Affiliation::Owner, jid("admin@example.org"), true),
-                (Affiliation::Owner, crew, false)
-            ]
-        );
-    }
-
-    #[test]
-    fn a_name_without_a_domain_causes_no_conflict() {
-        let affiliates = |users: &[&str]| Affiliates {
-            users: users.iter().map(ToString::to_string).collect(),
-            groups: vec![],
-        };
-        let named = |owners: &[&str], members: &[&str]| {
-            let form = RoomForm {
-                owners: affiliates(owners),
-                members: affiliates(members),
-                ..form()
-            };
-            let entries = check(form).unwrap().affiliations.into_iter();
-            let name = |entry: AffiliationEntry| match entry.name {
-                UserOrGroup::Jid(jid) => jid.to_string(),
-                UserOrGroup::Either(name, _) | UserOrGroup::Group(name) => name,
-            };
-            entries.map(name).collect::<Vec<_>>()
-        };
-        let [full, other] = ["ann@example.org", "bob@example.org"];
-        assert_eq!(named(&[], &["admin", other]), ["admin@example.org", other]);
-        assert_eq!(named(&["ann"], &[full, other]), ["ann", other]);
-        assert_eq!(named(&[full, "Ann"], &["ann"]), [full]);
-        // A group does not conflict with a user. Duplicates in the same notation are refused by the
-        // state.
-        assert_eq!(named(&["crew@example.org"], &["crew"]).len(), 2);
-        assert_eq!(named(&[full], &[full]).len(), 2);
-        assert_eq!(named(&["ann"], &["ann"]).len(), 2);
-    }
-
-    #[test]
     fn jids_that_differ_only_in_their_resource_are_one_user() {
-        let list = [
-            "ann@example.org",
-            "ann@example.org/x",
-            "bob@example.org",
-            "bob@example.org",
-        ];
-        let users = users(&list.map(String::from), &server()).unwrap();
+        let [ann, bob] = ["ann@example.org", "bob@example.org"];
+        let listed = [ann, "ann@example.org/x", bob, bob].map(jid);
         assert_eq!(
-            users,
-            [
-                jid("ann@example.org"),
-                jid("bob@example.org"),
-                jid("bob@example.org")
-            ]
+            without_other_resources(listed.to_vec()),
+            [ann, bob, bob].map(jid)
         );
     }
 
@@ -310,8 +278,8 @@ mod tests {
             (
                 RoomForm {
                     members: Affiliates {
-                        users: vec!["@b".into()],
-                        groups: vec![],
+                        users: Some(vec!["@b".into()]),
+                        groups: None,
                     },
                     ..RoomForm::default()
                 },
@@ -348,7 +316,7 @@ mod tests {
             ),
             (
                 RoomForm {
-                    broadcast: vec!["Owner".into()],
+                    broadcast: Some(vec!["Owner".into()]),
                     ..form()
                 },
                 Invalid::Role("Owner".into()),
@@ -358,17 +326,17 @@ mod tests {
             assert_eq!(check(form).err(), Some(expected));
         }
         assert_eq!(
-            form().check("a b", &server(), |_| false).err(),
+            check_in("a b", form()).err(),
             Some(Invalid::ServiceName("a b".into()))
         );
     }
 
     #[test]
-    fn values_that_openfire_does_not_know_become_the_default() {
+    fn other_spellings_are_accepted_but_unknown_values_are_not() {
         let odd = RoomForm {
-            max_users: -3,
+            max_users: Some(-3),
             allow_pm: Some("MODERATORS".into()),
-            broadcast: vec!["visitor".into(), "Visitor".into()],
+            broadcast: Some(vec!["visitor".into(), "Visitor".into()]),
             ..form()
         };
         let settings = check(odd).unwrap().settings;
@@ -379,8 +347,7 @@ mod tests {
         let junk = check(RoomForm {
             allow_pm: Some("junk".into()),
             ..form()
-        })
-        .unwrap();
-        assert_eq!(junk.settings.allow_pm, AllowPm::Anyone);
+        });
+        assert!(matches!(junk, Err(Invalid::Field { .. })));
     }
 }

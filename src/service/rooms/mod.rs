@@ -11,36 +11,64 @@ pub mod services;
 pub use affiliations::GrantOptions;
 use std::sync::Arc;
 
-pub use form::{Affiliates, RoomForm};
-pub(crate) use form::{NAME_MAX, TEXT_MAX, default_owner};
+pub use form::{Affiliates, Intent, RoomForm};
+pub(crate) use form::{NAME_MAX, TEXT_MAX};
 use hearth_base::jid::BareJid;
 use hearth_state::messages::Posted;
-use hearth_state::rooms::{Address, Command as Chat, Definition, UserOrGroup};
+use hearth_state::rooms::{Address, Command as Chat, Definition, Overwrite, UserOrGroup};
 use hearth_state::services::label;
-use hearth_state::{Command, Exceeded, Refusal, Reply, State};
-pub use names::{AffiliateName, NamedRoom, listed_reading};
+use hearth_state::{Command, Exceeded, Item, Refusal, Reply, State};
+pub(crate) use names::is_banned_group;
+pub use names::{AffiliateName, EditedList, ListEdit, NamedRoom};
 pub(crate) use occupants::{HISTORY_LENGTH, start_expiry};
 pub use occupants::{affiliation, may_read, occupant_id, occupant_id_element, occupant_id_secret};
-pub(crate) use permissions::may_create;
+pub(crate) use permissions::{default_owner, may_create};
 use services::creates_missing;
 
 use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;
 use crate::backend::Request;
+use crate::patch::PatchManager;
 
 /// Changes MUC services, rooms, affiliations and occupants.
 pub struct RoomManager {
     backend: Arc<Backend>,
+    patches: Arc<PatchManager>,
+}
+
+/// The names of the fields that a request has omitted, and that its room has kept.
+pub type KeptFields = Vec<String>;
+
+/// A write, without what it stores.
+struct Omissions {
+    address: Address,
+    overwrite: Option<Overwrite>,
+}
+
+impl Omissions {
+    fn of(definition: &Definition) -> Self {
+        Self {
+            address: definition.address.clone(),
+            overwrite: definition.overwrite.clone(),
+        }
+    }
+
+    fn kept_in(&self, after: &State) -> KeptFields {
+        let room = after.rooms.get(&self.address.service, &self.address.room);
+        let written = self.overwrite.as_ref().zip(room);
+        written.map_or_else(Vec::new, |(overwrite, room)| overwrite.kept_fields(room))
+    }
 }
 
 impl RoomManager {
-    pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
+    pub(crate) fn new(backend: &Arc<Backend>, patches: &Arc<PatchManager>) -> Arc<Self> {
         Arc::new(Self {
             backend: Arc::clone(backend),
+            patches: Arc::clone(patches),
         })
     }
 
-    /// Creates a room, or replaces its settings, subject and affiliations.
+    /// Creates a room, or overwrites its settings, subject and affiliations.
     ///
     /// # Errors
     /// Those of `POST /chatrooms`.
@@ -49,10 +77,27 @@ impl RoomManager {
         caller: &Caller,
         service: &str,
         form: RoomForm,
+        intent: Intent,
         invite: bool,
+    ) -> Result<KeptFields, ServiceError> {
+        let state = self.backend.read_for(caller).await?;
+        let definition = self.room_definition(&state, service, form, intent, invite)?;
+        let omissions = Omissions::of(&definition);
+
+        if state.rules().resolves_room_writes() {
+            self.define(caller, &state, definition).await?;
+        } else {
+            Box::pin(self.define_resolved(caller, &state, &definition)).await?;
+        }
+        Ok(omissions.kept_in(&self.backend.local_for(caller)))
+    }
+
+    async fn define(
+        &self,
+        caller: &Caller,
+        state: &State,
+        definition: Definition,
     ) -> Result<(), ServiceError> {
-        let state = self.backend.local_for(caller);
-        let definition = self.room_definition(&state, service, form, invite)?;
         let Address { service, room } = &definition.address;
         let verb = match state.rooms.get(service, room) {
             Some(_) => "updated",
@@ -66,7 +111,27 @@ impl RoomManager {
             .await
     }
 
-    /// Creates or replaces many rooms in one log entry. Each room has its own result.
+    /// Before format 8, this node resolves the definition, and does so again if the room has changed meanwhile.
+    async fn define_resolved(
+        &self,
+        caller: &Caller,
+        state: &State,
+        definition: &Definition,
+    ) -> Result<(), ServiceError> {
+        let attempt = async |caller: &Caller, state: &State| {
+            let resolved = definition.resolved_in(state)?;
+            self.define(caller, state, resolved).await
+        };
+
+        // The line of a job cannot be repeated.
+        if caller.recorder.is_some() {
+            return attempt(caller, state).await;
+        }
+        let item = Item::Room(definition.address.clone());
+        self.patches.until_no_conflict(caller, item, attempt).await
+    }
+
+    /// Creates or overwrites many rooms in one log entry. Each room has its own result.
     ///
     /// # Errors
     /// The cluster is unavailable.
@@ -76,20 +141,28 @@ impl RoomManager {
         service: &str,
         forms: Vec<RoomForm>,
         invite: bool,
-    ) -> Result<Vec<Result<(), ServiceError>>, ServiceError> {
-        let state = self.backend.local_for(caller);
+    ) -> Result<Vec<Result<KeptFields, ServiceError>>, ServiceError> {
+        let state = self.backend.read_for(caller).await?;
         let mut definitions = Vec::new();
-        let mut check = |form| {
-            definitions.push(self.room_definition(&state, service, form, invite)?);
-            Ok(())
+        let check = |form: RoomForm| -> Result<Omissions, ServiceError> {
+            let definition = self.room_definition(&state, service, form, Intent::Create, invite)?;
+            let omissions = Omissions::of(&definition);
+
+            definitions.push(match state.rules().resolves_room_writes() {
+                true => definition,
+                false => definition.resolved_in(&state)?,
+            });
+            Ok(omissions)
         };
-        let checked: Vec<Result<(), Invalid>> = forms.into_iter().map(&mut check).collect();
+        let checked = Vec::from_iter(forms.into_iter().map(check));
+
         let mut refusals = self.define_each(caller, definitions).await?.into_iter();
-        let outcome = |checked: Result<(), Invalid>| {
-            checked?;
+        let after = self.backend.local_for(caller);
+        let outcome = |checked: Result<Omissions, ServiceError>| {
+            let omissions = checked?;
             match refusals.next().flatten() {
                 Some(refusal) => Err(refusal.into()),
-                None => Ok(()),
+                None => Ok(omissions.kept_in(&after)),
             }
         };
         Ok(checked.into_iter().map(outcome).collect())
@@ -127,13 +200,18 @@ impl RoomManager {
         state: &State,
         service: &str,
         form: RoomForm,
+        intent: Intent,
         invite: bool,
     ) -> Result<Definition, Invalid> {
-        let mut definition = form.check(service, self.backend.domain(), |name| {
-            state.groups.contains(name)
-        })?;
-        let owner = definition.affiliations.first().map(|entry| &entry.name);
+        let mut definition = form.check(service, intent, state, self.backend.domain())?;
+
+        let overwrite = definition.overwrite.as_ref();
+        let default_owner = overwrite.and_then(|overwrite| overwrite.default_owner.clone());
+        let default_owner = default_owner.map(|jid| UserOrGroup::Jid(jid.into()));
+        let first_listed = definition.affiliations.first().map(|entry| &entry.name);
+        let owner = default_owner.as_ref().or(first_listed);
         definition.permitted = may_create(state, self.backend.domain(), owner);
+
         let name = || label(service, self.backend.domain()).to_owned();
         let is_free = state.components.get(&definition.address.service).is_none();
         definition.service = (is_free && creates_missing(state)).then(name);

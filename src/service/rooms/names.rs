@@ -7,13 +7,13 @@ use hearth_base::groupjid;
 use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 use hearth_base::userref::{listed_name, local_user};
 use hearth_state::affiliations::{Affiliate, Affiliation};
-use hearth_state::rooms::{Address, Room, UserOrGroup};
+use hearth_state::rooms::{Address, BareName, Room, UserOrGroup};
 use hearth_state::services::domain_of;
 use hearth_state::{Refusal, State};
 
-use crate::Invalid;
 use crate::names::Named;
 use crate::properties::FEDERATION_IS_OPEN;
+use crate::{Invalid, group_names};
 
 /// A room identified by its service name and room name. If either is invalid, the room does not
 /// exist.
@@ -78,6 +78,22 @@ pub enum AffiliateName<'a> {
     Resolved(&'a Named),
 }
 
+/// What a request does with the names that it has for one affiliation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ListEdit {
+    Add,
+    Replace,
+    Remove,
+}
+
+/// The list of a room that a request edits.
+#[derive(Clone, Copy, Debug)]
+pub struct EditedList<'a> {
+    pub room: &'a Address,
+    pub affiliation: Affiliation,
+    pub edit: ListEdit,
+}
+
 impl AffiliateName<'_> {
     pub(super) fn parse(self, server: &Domain) -> Result<UserOrGroup, Invalid> {
         match self {
@@ -95,56 +111,78 @@ impl AffiliateName<'_> {
         self,
         state: &State,
         server: &Domain,
-        list: Option<(&Address, Affiliation)>,
+        list: Option<EditedList>,
     ) -> Option<Named> {
         let parsed = match list {
-            Some((room, affiliation)) => self.parse_affiliate((state, server), room, affiliation),
+            Some(list) => self.parse_affiliate(state, server, list),
             None => self.parse(server),
         };
-        reading(parsed.ok()?, state, server)
+        let affiliate = parsed.ok()?.meaning(state, None);
+        Some(Named::of_affiliate(&affiliate, server))
     }
 
-    /// Like [`Self::parse`], for an affiliation. Usernames can have dots too, so a name is a domain only if
-    /// no account has it, and it ends with a dot or is known to this server. While any server may federate, so is
-    /// a name that is banned.
+    /// Like [`Self::parse`], for a list that has both users and groups. Usernames can have dots too, so a new name is a
+    /// domain only if no account has it, and it ends with a dot or is known to this server. While any server may federate,
+    /// so is a name that is banned.
     pub(super) fn parse_affiliate(
         self,
-        (state, server): (&State, &Domain),
-        room: &Address,
-        affiliation: Affiliation,
+        state: &State,
+        server: &Domain,
+        list: EditedList,
     ) -> Result<UserOrGroup, Invalid> {
         let parsed = self.parse(server)?;
-        let UserOrGroup::Either(name, user) = &parsed else {
-            return Ok(parsed);
+        let (name, user) = match &parsed {
+            UserOrGroup::Either(name, user) => (name, user.as_ref()),
+            UserOrGroup::Group(name) => return existing_group(name, list.affiliation, state),
+            _ => return Ok(parsed),
         };
-        let room = state.rooms.get(&room.service, &room.room);
-        let is_listed = |jid: &BareJid| {
-            room.is_some_and(|room| {
-                room.affiliations
-                    .of(&Affiliate::User(jid.clone()))
-                    .is_some()
-            })
+
+        let room = state.rooms.get(&list.room.service, &list.room.room);
+        let stored = |jid: &BareJid| room?.affiliations.of(&Affiliate::User(jid.clone()));
+        let is_in_list = |jid: &BareJid| stored(jid) == Some(list.affiliation);
+        let is_ban = list.affiliation == Affiliation::Outcast;
+
+        // Clients write back the domains that they have read. A further ban, though, must not pass for one that exists.
+        let prefers_stored_domain = match list.edit {
+            ListEdit::Replace => true,
+            ListEdit::Add => !is_ban,
+            ListEdit::Remove => !user.is_some_and(is_in_list),
         };
+        let domain = BareJid::parse(name).ok().filter(|jid| !jid.has_node());
+        if let Some(domain) = domain.filter(|jid| prefers_stored_domain && is_in_list(jid)) {
+            return Ok(UserOrGroup::Jid(domain.into()));
+        }
+
         let has_account = |jid: &BareJid| {
             jid.local_user(server)
                 .is_some_and(|name| state.users.contains(&name))
         };
+        let is_user = user.is_some_and(|jid| has_account(jid) || stored(jid).is_some());
+        if is_user || state.groups.contains(name) {
+            return Ok(parsed);
+        }
+        if is_ban && list.edit != ListEdit::Remove {
+            check_not_a_group(name, state)?;
+        }
+
         let is_domain = |jid: &BareJid| {
-            !jid.has_node()
+            state.rules().has_domain_affiliations()
+                && !jid.has_node()
                 && (name.ends_with('.')
-                    || affiliation == Affiliation::Outcast && FEDERATION_IS_OPEN.get(state)
+                    || is_ban && FEDERATION_IS_OPEN.get(state)
                     || jid.domain() == server.as_str()
                     || state.federation.rule_for(jid.domain()).is_some()
-                    || is_listed(jid))
+                    || stored(jid).is_some())
         };
-        let is_user = user
-            .as_ref()
-            .is_some_and(|jid| has_account(jid) || is_listed(jid));
-        Ok(match listed_name(name, server).ok().filter(is_domain) {
-            Some(domain) if !is_user && state.rules().has_domain_affiliations() => {
-                UserOrGroup::Either(name.clone(), Some(domain))
-            }
-            _ => parsed,
+        let Some(domain) = listed_name(name, server).ok().filter(is_domain) else {
+            return Ok(parsed);
+        };
+
+        // An earlier line of the same job may create the account.
+        let is_open = list.edit != ListEdit::Remove && state.rules().resolves_room_writes();
+        Ok(match bare_name(name, server).filter(|_| is_open) {
+            Some(name) => UserOrGroup::Bare(name),
+            None => UserOrGroup::Either(name.clone(), Some(domain)),
         })
     }
 }
@@ -163,21 +201,80 @@ impl fmt::Display for AffiliateName<'_> {
     }
 }
 
-/// Parses a user or group in a room's affiliation lists, where a name with a dot is a domain.
-pub(super) fn parse_listed(text: &str, server: &Domain) -> Result<UserOrGroup, Invalid> {
-    parse(text, |name| listed_name(name, server).ok())
+/// Parses an entry of a room's list of users. Only a group's JID names a group there.
+pub(super) fn parse_listed_user(
+    text: &str,
+    affiliation: Affiliation,
+    state: &State,
+    server: &Domain,
+) -> Result<UserOrGroup, Invalid> {
+    let jid = match parse(text, |name| listed_name(name, server).ok())? {
+        UserOrGroup::Either(_, jid) => jid,
+        UserOrGroup::Group(name) => return existing_group(&name, affiliation, state),
+        other => return Ok(other),
+    };
+
+    let has_account = Localpart::parse(text).is_ok_and(|name| state.users.contains(&name));
+    let is_banned_domain = || {
+        let domain = BareJid::parse(text).map(Affiliate::User);
+        domain.is_ok_and(|domain| state.rooms.banning(&domain).next().is_some())
+    };
+    if affiliation == Affiliation::Outcast && !has_account && !is_banned_domain() {
+        check_not_a_group(text, state)?;
+    }
+
+    let bare = bare_name(text, server).map(UserOrGroup::Bare);
+    bare.or_else(|| Some(UserOrGroup::Jid(jid?.into())))
+        .ok_or_else(|| Invalid::Jid(text.to_owned()))
 }
 
-/// What an entry of a room's lists stands for. `None` if it is invalid.
-pub fn listed_reading(text: &str, state: &State, server: &Domain) -> Option<Named> {
-    reading(parse_listed(text, server).ok()?, state, server)
+/// Parses an entry of a room's list of groups, which is a name or a group's JID.
+pub(super) fn parse_listed_group(
+    text: &str,
+    affiliation: Affiliation,
+    state: &State,
+) -> Result<UserOrGroup, Invalid> {
+    if text.is_empty() {
+        return Err(Invalid::Jid(String::new()));
+    }
+
+    let encoded = Jid::parse(text).ok().and_then(|jid| groupjid::decode(&jid));
+    existing_group(encoded.as_deref().unwrap_or(text), affiliation, state)
 }
 
-fn reading(parsed: UserOrGroup, state: &State, server: &Domain) -> Option<Named> {
-    match parsed {
-        UserOrGroup::Group(name) => Some(Named::Group(name)),
-        UserOrGroup::Either(name, _) if state.groups.contains(&name) => Some(Named::Group(name)),
-        other => Some(Named::of_jid(other.user()?, server)),
+/// A group in a room's list, under its stored name. An unknown name is left for the state machine to refuse, because an
+/// earlier line of the same job may create the group.
+fn existing_group(
+    typed: &str,
+    affiliation: Affiliation,
+    state: &State,
+) -> Result<UserOrGroup, Invalid> {
+    let name = match affiliation == Affiliation::Outcast && is_banned_group(typed, state) {
+        true => typed.to_owned(),
+        false => group_names::respell(state, typed)?,
+    };
+    Ok(UserOrGroup::Group(name))
+}
+
+/// Whether a room bans exactly this name. A ban outlasts its group, and must not pass to one with a similar name.
+pub(crate) fn is_banned_group(name: &str, state: &State) -> bool {
+    let group = Affiliate::Group(name.to_owned());
+    state.rooms.banning(&group).next().is_some()
+}
+
+/// A trailing dot marks a domain.
+fn bare_name(text: &str, server: &Domain) -> Option<BareName> {
+    let name = Localpart::parse(text).ok()?;
+    (!text.ends_with('.')).then(|| BareName::new(&name, server))
+}
+
+/// A ban of a user who has no account, under the name of a group, would keep nobody out.
+fn check_not_a_group(name: &str, state: &State) -> Result<(), Invalid> {
+    match group_names::resolve(state, name)? {
+        Some(group) => Err(Invalid::Request(format!(
+            "cannot ban {name:?}, which has no account; ban the group {group:?} as a group, or write the JID of the user"
+        ))),
+        None => Ok(()),
     }
 }
 
@@ -221,7 +318,6 @@ mod tests {
             ("@b", invalid("@b")),
             ("a@", invalid("a@")),
         ] {
-            assert_eq!(parse_listed(text, &server), expected, "{text:?}");
             assert_eq!(
                 AffiliateName::Any(text).parse(&server),
                 expected,
@@ -229,8 +325,6 @@ mod tests {
             );
         }
         let domain = "other.org";
-        let listed = parse_listed(domain, &server);
-        assert_eq!(listed, either(domain, Some("other.org")));
         let elsewhere = AffiliateName::Any(domain).parse(&server);
         assert_eq!(elsewhere, either(domain, Some("other.org@example.org")));
     }

@@ -63,6 +63,28 @@ impl RosterManager {
         })
     }
 
+    /// The account that the name of a contact stands for, if it has no `@`. Otherwise such a name is a domain, as it is if
+    /// it ends with a dot or the roster already has that domain.
+    ///
+    /// # Errors
+    /// The cluster is unavailable.
+    pub async fn account_named(
+        &self,
+        caller: &Caller,
+        owner: &Localpart,
+        text: &str,
+    ) -> Result<Option<BareJid>, ServiceError> {
+        let Some(name) = Localpart::parse(text).ok().filter(|_| !text.ends_with('.')) else {
+            return Ok(None);
+        };
+
+        let state = self.backend.read_for(caller).await?;
+        let is_stored_domain = BareJid::parse(text)
+            .is_ok_and(|domain| state.rosters.contact(owner, &domain).is_some());
+        let is_account = state.users.contains(&name) && !is_stored_domain;
+        Ok(is_account.then(|| self.backend.jid(&name)))
+    }
+
     /// Adds a contact to the roster of a user.
     ///
     /// # Errors

@@ -69,6 +69,7 @@ impl Refusal {
             | TooManyProperties
             | TooManyNodes
             | LastOwner
+            | CreationWeakensRoom
             | Banned
             | MembersOnly
             | RoomFull

@@ -260,6 +260,11 @@ pub enum Refusal {
     #[error("a shared bookmark must be for groups, for users or for everyone")]
     #[serde(serialize_with = "Since::<7>::unit")]
     BookmarkForNobody,
+    #[error(
+        "the room exists, and this would open it, lift a ban or end its persistence; choose another name, or change it with PUT"
+    )]
+    #[serde(serialize_with = "Since::<8>::unit")]
+    CreationWeakensRoom,
 }
 
 impl Refusal {

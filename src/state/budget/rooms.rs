@@ -128,16 +128,7 @@ impl<'s> Target<'s> {
     }
 
     fn affiliation_of(&self, name: &UserOrGroup) -> Option<Affiliation> {
-        let affiliate = match name {
-            UserOrGroup::Jid(jid) => Affiliate::User(jid.bare.clone()),
-            UserOrGroup::Either(name, Some(user)) if !self.state.groups.contains(name) => {
-                Affiliate::User(user.clone())
-            }
-            UserOrGroup::Group(name) | UserOrGroup::Either(name, _) => {
-                Affiliate::Group(name.clone())
-            }
-        };
-        self.room.affiliations.of(&affiliate)
+        self.room.affiliations.of(&name.meaning(self.state, None))
     }
 
     /// Storing the room re-evaluates the role of every occupant.
@@ -299,6 +290,7 @@ fn invitations(name: &UserOrGroup, bytes: usize, state: &State) -> Cost {
         UserOrGroup::Jid(jid) => {
             invite(&jid.bare) + Cost::stored(jid.resource.as_ref().map_or(0, |one| one.len()))
         }
+        UserOrGroup::Bare(name) => invite(name.account()),
         UserOrGroup::Group(name) => group(name).unwrap_or_default(),
         UserOrGroup::Either(name, user) => group(name)
             .or_else(|| user.as_ref().map(invite))

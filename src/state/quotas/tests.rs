@@ -101,6 +101,7 @@ fn define_tea(owner: &str) -> rooms::Command {
         }],
         invite: false,
         imported: None,
+        overwrite: None,
     }))
 }
 

@@ -103,8 +103,46 @@ fn definition() -> impl Strategy<Value = Definition> {
                 affiliations,
                 invite,
                 imported: None,
+                overwrite: None,
             },
         )
+}
+
+#[inline]
+fn overwriting() -> impl Strategy<Value = Definition> {
+    use prop::sample::subsequence;
+
+    let lists = Vec::from_iter(super::AffiliationList::all());
+    let settings = Vec::from_iter(0..super::SETTINGS.len());
+    let overwrite = (
+        subsequence(settings, 0..=super::SETTINGS.len()),
+        subsequence(lists, 0..=8),
+        option::of(user()),
+        any::<bool>(),
+    )
+        .prop_map(
+            |(omitted_settings, omitted_lists, default_owner, is_creation)| super::Overwrite {
+                omitted_settings,
+                omitted_lists,
+                default_owner,
+                is_creation,
+            },
+        );
+
+    (definition(), overwrite, user(), affiliation()).prop_map(
+        |(mut definition, overwrite, user, affiliation)| {
+            let domain = user.to_domain();
+            let bare = user.local_user(&domain).map(|name| AffiliationEntry {
+                affiliation,
+                name: UserOrGroup::Bare(super::BareName::new(&name, &domain)),
+                must_be_unique: true,
+            });
+
+            definition.affiliations.extend(bare);
+            definition.overwrite = Some(overwrite);
+            definition
+        },
+    )
 }
 
 #[inline]
@@ -185,6 +223,7 @@ pub fn command() -> BoxedStrategy<Command> {
             let past = Some(ImportedRoomState { subject, nicks: vec![(user, nick)] });
             Command::Define(Box::new(Definition { imported: past, ..definition }))
         }),
+        2 => overwriting().prop_map(|definition| Command::Define(Box::new(definition))),
         1 => (address(), serial()).prop_map(Command::Evict),
         1 => address().prop_map(|address| Command::Retire(vec![address])),
         2 => (address(), user(), pubsub::arbitrary::revision()).prop_map(|(address, by, revision)| {

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::entity::UserOrGroup;
 use super::event::{Cause, RoomEvent};
+use super::overwrite::Overwrite;
 use super::room::{Address, Room, Subject};
 use super::settings::Settings;
 use super::{ROOMS_MAX, Rooms, invite};
@@ -49,6 +50,9 @@ pub struct Definition {
     /// Only set for a room that is imported from another server.
     #[serde(with = "Since::<2>")]
     pub imported: Option<ImportedRoomState>,
+    /// Only set for a request that can omit fields.
+    #[serde(with = "Since::<8>")]
+    pub overwrite: Option<Overwrite>,
 }
 
 /// State that an imported room brings from its previous server.
@@ -60,38 +64,91 @@ pub struct ImportedRoomState {
     pub nicks: Vec<(BareJid, Resource)>,
 }
 
+/// The settings and affiliations that a [`Definition`] gives its room.
+pub(super) struct Resolved {
+    pub settings: Settings,
+    /// Of duplicates, the last entry wins.
+    pub affiliations: Vec<(Affiliate, Affiliation)>,
+}
+
 impl Definition {
     pub(super) fn lookups(&self) -> impl Iterator<Item = Lookup> {
         let names = self.affiliations.iter().map(|entry| &entry.name);
         let service = Lookup::HasService(self.address.service.clone());
+        let overwrite = self.overwrite.as_ref();
+        let default_owner = overwrite.and_then(|overwrite| overwrite.default_owner.clone());
+
         names
             .filter_map(UserOrGroup::lookup)
             .chain([service, Lookup::ServicesFull])
+            .chain(default_owner.map(Lookup::IsAdmin))
     }
 
-    /// All affiliations, in order.
+    /// What each entry of the affiliations stands for.
     fn affiliates(
         &self,
+        old: Option<&Room>,
         reads: &ReadSet,
         rooms: &Rooms,
-    ) -> Result<Vec<(Affiliate, Affiliation)>, Refusal> {
-        let (mut seen, mut duplicates) = (BTreeSet::new(), BTreeSet::new());
-        let mut all = Vec::with_capacity(self.affiliations.len());
-        for entry in &self.affiliations {
-            let affiliate = entry.name.affiliate(reads, entry.affiliation, rooms)?;
-            if entry.must_be_unique && !seen.insert(affiliate.clone()) {
-                duplicates.insert(match &affiliate {
-                    Affiliate::User(jid) => jid.to_string(),
-                    Affiliate::Group(name) => name.clone(),
-                });
+    ) -> Result<Vec<Affiliate>, Refusal> {
+        let affiliate = |entry: &AffiliationEntry| match &entry.name {
+            UserOrGroup::Bare(name) => {
+                let list = old.map(|room| (room, entry.affiliation));
+                Ok(Affiliate::User(name.resolve(reads, list).clone()))
             }
-            all.push((affiliate, entry.affiliation));
+            name => name.affiliate(reads, entry.affiliation, rooms),
+        };
+        self.affiliations.iter().map(affiliate).collect()
+    }
+
+    /// Adds what the room keeps of `old`, and its default owner. `affiliates` has one item for each entry.
+    pub(super) fn resolve(
+        &self,
+        old: Option<&Room>,
+        affiliates: Vec<Affiliate>,
+        is_admin: impl Fn(&BareJid) -> bool,
+    ) -> Result<Resolved, Refusal> {
+        let listed = Vec::from_iter(affiliates.into_iter().zip(&self.affiliations));
+        let Some(overwrite) = &self.overwrite else {
+            return Ok(Resolved {
+                settings: self.settings.clone(),
+                affiliations: without_duplicates(listed)?,
+            });
+        };
+
+        // A name that the request lists leaves the list that it was in.
+        let named = BTreeSet::from_iter(listed.iter().map(|(affiliate, _)| affiliate));
+        let kept = old
+            .into_iter()
+            .flat_map(|room| overwrite.kept_affiliations(room))
+            .filter(|(affiliate, _)| !named.contains(affiliate));
+        let mut affiliations = Vec::from_iter(kept.map(|(who, what)| (who.clone(), what)));
+
+        // The default owner may have been renamed or demoted since the proposal.
+        let has_owner = (affiliations.iter().map(|(_, what)| *what))
+            .chain(self.affiliations.iter().map(|entry| entry.affiliation))
+            .any(|affiliation| affiliation == Affiliation::Owner);
+        let owner = overwrite
+            .added_owner(old.is_some(), has_owner)
+            .filter(|owner| is_admin(owner))
+            .map(|owner| Affiliate::User(owner.clone()));
+        let owner_entry = owner.clone().map(|owner| AffiliationEntry {
+            affiliation: Affiliation::Owner,
+            name: owner.into(),
+            must_be_unique: true,
+        });
+        let listed = owner.zip(owner_entry.as_ref()).into_iter().chain(listed);
+        affiliations.extend(without_duplicates(listed)?);
+
+        let mut settings = self.settings.clone();
+        if let Some(old) = old {
+            settings = overwrite.settings(&old.settings, &settings);
+            overwrite.check(old, &settings, &affiliations)?;
         }
-        if duplicates.is_empty() {
-            Ok(all)
-        } else {
-            Err(Refusal::AffiliatesTwice(duplicates.into_iter().collect()))
-        }
+        Ok(Resolved {
+            settings,
+            affiliations,
+        })
     }
 
     /// Returns the effect that creates the service, if it is missing and may be created.
@@ -109,6 +166,44 @@ impl Definition {
     }
 }
 
+/// Refuses a user who is listed twice.
+///
+/// COMPAT(openfire): Openfire reads a bare name as a domain, so there it conflicts with no JID. If the notations differ, the
+/// first entry therefore wins, unless that would drop a ban.
+fn without_duplicates<'e>(
+    listed: impl IntoIterator<Item = (Affiliate, &'e AffiliationEntry)>,
+) -> Result<Vec<(Affiliate, Affiliation)>, Refusal> {
+    let is_bare = |entry: &AffiliationEntry| matches!(entry.name, UserOrGroup::Bare(_));
+    let mut seen = BTreeMap::<Affiliate, &AffiliationEntry>::new();
+    let mut duplicates = BTreeSet::new();
+    let mut all = Vec::new();
+
+    for (affiliate, entry) in listed {
+        let first = seen.get(&affiliate).filter(|_| entry.must_be_unique);
+        let Some(first) = first else {
+            if entry.must_be_unique {
+                seen.insert(affiliate.clone(), entry);
+            }
+            all.push((affiliate, entry.affiliation));
+            continue;
+        };
+
+        let drops_ban =
+            entry.affiliation == Affiliation::Outcast && first.affiliation != Affiliation::Outcast;
+        if is_bare(first) == is_bare(entry) || drops_ban {
+            duplicates.insert(match affiliate {
+                Affiliate::User(jid) => jid.to_string(),
+                Affiliate::Group(name) => name,
+            });
+        }
+    }
+
+    match duplicates.is_empty() {
+        true => Ok(all),
+        false => Err(Refusal::AffiliatesTwice(duplicates.into_iter().collect())),
+    }
+}
+
 /// The affiliations before a change, for everyone who has one before or after it.
 type PreviousAffiliations = BTreeMap<Affiliate, Option<Affiliation>>;
 
@@ -119,27 +214,31 @@ impl Rooms {
         definition: Definition,
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
-        let affiliates = definition.affiliates(reads, self)?;
+        let old = self.get(&definition.address.service, &definition.address.room);
+        let old = old.map(Arc::as_ref);
+        let affiliates = definition.affiliates(old, reads, self)?;
+        let is_admin = |jid: &BareJid| reads.is(&Lookup::IsAdmin(jid.clone()));
+        let resolved = definition.resolve(old, affiliates, is_admin)?;
+
         let mut output = Output {
             effects: definition.service(reads)?.into_iter().collect(),
             ..Output::default()
         };
-        let old = self.get(&definition.address.service, &definition.address.room);
         let exists = old.is_some();
         let mut room = match old {
             Some(room) => Room::clone(room),
             None => self.new_room(cx, &definition)?,
         };
         room.affiliations.follow_rules(cx);
-        let before = replace_affiliations(&mut room, affiliates)?;
+        let before = replace_affiliations(&mut room, resolved.affiliations)?;
         if exists {
             let (old, new) = (
                 room.settings.audit_values(),
-                definition.settings.audit_values(),
+                resolved.settings.audit_values(),
             );
             output.changes = difference(cx.rules(), &old, &new);
         }
-        room.settings = Arc::new(definition.settings);
+        room.settings = Arc::new(resolved.settings);
         room.created = definition.created.unwrap_or(room.created);
         let address = definition.address;
         if definition.invite {

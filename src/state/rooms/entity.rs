@@ -1,14 +1,15 @@
 //! References to users and groups in requests.
 //!
 //! The API accepts JIDs, usernames and group names in the same parameter. Only the state knows
-//! which groups exist.
+//! which groups and accounts exist.
 
-use hearth_base::jid::{BareJid, Jid};
+use hearth_base::formats::Since;
+use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 use serde::{Deserialize, Serialize};
 
-use super::Rooms;
+use super::{Room, Rooms};
 use crate::affiliations::{Affiliate, Affiliation};
-use crate::{Lookup, ReadSet, Refusal};
+use crate::{Lookup, ReadSet, Refusal, State};
 
 /// A user or group, parsed as far as possible without knowing which groups exist.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,6 +20,70 @@ pub enum UserOrGroup {
     Group(String),
     /// The group of this name if there is one, else the user.
     Either(String, Option<BareJid>),
+    #[serde(serialize_with = "Since::<8>::variant")]
+    Bare(BareName),
+}
+
+/// A name without an `@` that is not a group's. Usernames can contain dots, so it may be an account or a domain.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BareName {
+    account: BareJid,
+    /// `None` if the name is not a valid domain.
+    domain: Option<BareJid>,
+}
+
+impl BareName {
+    pub fn new(name: &Localpart, own: &Domain) -> Self {
+        Self {
+            account: BareJid::new(Some(name), own),
+            domain: Domain::parse(name)
+                .ok()
+                .map(|domain| BareJid::new(None, &domain)),
+        }
+    }
+
+    pub fn account(&self) -> &BareJid {
+        &self.account
+    }
+
+    fn username(&self) -> Option<Localpart> {
+        self.account.local_user(&self.account.to_domain())
+    }
+
+    /// A domain that the list already has stays one, because clients write back what they have read. Otherwise an existing
+    /// account wins. If there is none, a name with a dot is a domain, as in Openfire.
+    fn jid(&self, list: Option<(&Room, Affiliation)>, has_account: bool) -> &BareJid {
+        let is_stored = |domain: &BareJid| {
+            let entry = Affiliate::User(domain.clone());
+            list.is_some_and(|(room, has)| room.affiliations.of(&entry) == Some(has))
+        };
+
+        match &self.domain {
+            Some(domain) if is_stored(domain) || !has_account && domain.contains('.') => domain,
+            _ => &self.account,
+        }
+    }
+
+    /// What it means in a room's list, during the execution of a command.
+    pub(super) fn resolve(&self, reads: &ReadSet, list: Option<(&Room, Affiliation)>) -> &BareJid {
+        let account = self.username().and_then(|name| reads.user(&name));
+        self.jid(list, account.is_some())
+    }
+
+    /// What it would mean in a room's list in this state.
+    pub fn meaning(&self, state: &State, list: Option<(&Room, Affiliation)>) -> &BareJid {
+        let name = self.username();
+        self.jid(list, name.is_some_and(|name| state.users.contains(&name)))
+    }
+}
+
+impl From<Affiliate> for UserOrGroup {
+    fn from(affiliate: Affiliate) -> Self {
+        match affiliate {
+            Affiliate::User(jid) => Self::Jid(jid.into()),
+            Affiliate::Group(name) => Self::Group(name),
+        }
+    }
 }
 
 /// A resolved [`UserOrGroup`].
@@ -32,14 +97,16 @@ impl UserOrGroup {
         match self {
             Self::Jid(_) => None,
             Self::Group(name) | Self::Either(name, _) => Some(Lookup::Group(name.clone())),
+            Self::Bare(name) => name.username().map(Lookup::User),
         }
     }
 
-    /// The user that it names, unless it turns out to be a group.
+    /// The user that it names, unless it turns out to be a group or a domain.
     pub fn user(&self) -> Option<&BareJid> {
         match self {
             Self::Jid(jid) => Some(&jid.bare),
             Self::Either(_, user) => user.as_ref(),
+            Self::Bare(name) => Some(&name.account),
             Self::Group(_) => None,
         }
     }
@@ -49,9 +116,22 @@ impl UserOrGroup {
         Some(Lookup::privacy(self.user()?, &sender.bare))
     }
 
+    /// What it would stand for in a room's list in this state. A group need not exist.
+    pub fn meaning(&self, state: &State, list: Option<(&Room, Affiliation)>) -> Affiliate {
+        match self {
+            Self::Jid(jid) => Affiliate::User(jid.bare.clone()),
+            Self::Bare(name) => Affiliate::User(name.meaning(state, list).clone()),
+            Self::Either(name, Some(user)) if !state.groups.contains(name) => {
+                Affiliate::User(user.clone())
+            }
+            Self::Group(name) | Self::Either(name, _) => Affiliate::Group(name.clone()),
+        }
+    }
+
     pub(super) fn resolve(&self, reads: &ReadSet) -> Result<Entity, Refusal> {
         match self {
             Self::Jid(jid) => Ok(Entity::Jid(jid.clone())),
+            Self::Bare(name) => Ok(Entity::Jid(name.resolve(reads, None).clone().into())),
             Self::Group(name) | Self::Either(name, _) if reads.group(name).is_some() => {
                 Ok(Entity::Group(name.clone()))
             }

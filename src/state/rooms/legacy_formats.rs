@@ -1,14 +1,49 @@
 //! Before format 4, the affiliation of a domain was stored without effect. When the format is raised, bans
 //! take effect. Other affiliations are removed, so that an upgrade opens no room.
+//!
+//! Before format 8, the log cannot hold what a request has omitted, so the proposing node resolves that.
+
+use std::sync::Arc;
+
+use hearth_base::jid::BareJid;
 
 use super::event::Cause;
-use super::{Address, Rooms};
+use super::{Address, AffiliationEntry, Definition, Rooms};
 use crate::affiliations::{Affiliate, Affiliation};
 use crate::audit::NewEntry;
-use crate::{Effect, FormatRules, Output};
+use crate::{Effect, FormatRules, Output, Refusal, State};
 
 fn is_domain(affiliate: &Affiliate) -> bool {
     matches!(affiliate, Affiliate::User(jid) if !jid.has_node())
+}
+
+impl Definition {
+    /// The definition with the same effect in this state, and with neither omissions nor bare names.
+    ///
+    /// # Errors
+    /// A user is listed twice, or a creation would weaken the existing room.
+    pub fn resolved_in(&self, state: &State) -> Result<Self, Refusal> {
+        let old = state.rooms.get(&self.address.service, &self.address.room);
+        let old = old.map(Arc::as_ref);
+        let affiliates = self.affiliations.iter().map(|entry| {
+            let list = old.map(|room| (room, entry.affiliation));
+            entry.name.meaning(state, list)
+        });
+
+        // The default owner was chosen in the same state.
+        let resolved = self.resolve(old, affiliates.collect(), |_: &BareJid| true)?;
+        let entry = |(affiliate, affiliation): (Affiliate, Affiliation)| AffiliationEntry {
+            affiliation,
+            name: affiliate.into(),
+            must_be_unique: false,
+        };
+        Ok(Self {
+            settings: resolved.settings,
+            affiliations: resolved.affiliations.into_iter().map(entry).collect(),
+            overwrite: None,
+            ..self.clone()
+        })
+    }
 }
 
 impl Rooms {

@@ -201,6 +201,7 @@ pub(super) fn first_commands() -> Vec<Command> {
         affiliations: vec![owner],
         invite: false,
         imported: None,
+        overwrite: None,
     }));
     let enter = |session: &Jid, serial| rooms::Command::Enter {
         address: address.clone(),

@@ -284,14 +284,9 @@ fn each_answer_to_the_question_stores_what_its_button_says() {
 #[test]
 fn a_removal_hits_the_row_that_it_is_beside() {
     let node = company();
-    let room = json!({"roomName": "tea", "persistent": true, "members": [USER, jid(USER)]});
-    let response = node.openfire().put("/chatrooms/tea", room);
-    assert!(
-        response
-            .header("warning")
-            .unwrap()
-            .contains("is stored as a domain; the account is")
-    );
+    let members = [format!("{USER}."), jid(USER)];
+    let room = json!({"roomName": "tea", "persistent": true, "members": members});
+    node.openfire().put("/chatrooms/tea", room).ok();
 
     let mut desk = Desk::new(&node);
     assert!(
@@ -310,7 +305,7 @@ fn a_removal_hits_the_row_that_it_is_beside() {
 }
 
 #[test]
-fn the_api_keeps_its_reading_and_warns() {
+fn the_api_warns_of_a_name_without_an_account() {
     let node = company();
     let api = node.openfire();
 
@@ -324,8 +319,8 @@ fn the_api_keeps_its_reading_and_warns() {
             "there is no account for zeo",
         ),
         (
-            api.post("/users/olga/roster", json!({"jid": USER})),
-            "emil.berg is stored as a domain",
+            api.post("/users/olga/roster", json!({"jid": "emil.breg"})),
+            "emil.breg is stored as a domain",
         ),
         (
             api.post("/groups", json!({"name": "New", "members": ["zeo"]})),

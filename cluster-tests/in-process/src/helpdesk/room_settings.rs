@@ -82,7 +82,7 @@ fn each_switch_is_set_through_each_interface() {
 }
 
 #[test]
-fn new_rooms_have_the_released_defaults_which_the_manual_shows() {
+fn new_rooms_have_the_defaults_that_the_manual_shows() {
     let node = TestNode::start();
     let room = |name: &str| format!("{name}@conference.{DOMAIN}");
 
@@ -103,14 +103,12 @@ fn new_rooms_have_the_released_defaults_which_the_manual_shows() {
         "logEnabled",
     ];
     assert_eq!(on_in(&node, &room("client")), of_client);
-    assert_eq!(
-        on_in(&node, &room("console")),
-        [&["persistent"], &of_client[..]].concat()
-    );
-    assert_eq!(
-        on_in(&node, &room("document")),
-        ["persistent", "publicRoom", "canChangeNickname"]
-    );
+    for name in ["console", "document"] {
+        assert_eq!(
+            on_in(&node, &room(name)),
+            [&["persistent"], &of_client[..]].concat()
+        );
+    }
 
     let manual = std::fs::read_to_string(concat!(
         env!("CARGO_MANIFEST_DIR"),
@@ -118,11 +116,7 @@ fn new_rooms_have_the_released_defaults_which_the_manual_shows() {
     ))
     .unwrap();
     for (setting, switch) in switches() {
-        let origins = [
-            RoomOrigin::Client,
-            RoomOrigin::Console,
-            RoomOrigin::Document,
-        ];
+        let origins = [RoomOrigin::Client, RoomOrigin::Administrator];
         let cells = origins.map(|origin| {
             if switch.on_for.contains(&origin) {
                 "on"

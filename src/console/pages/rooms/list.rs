@@ -5,7 +5,7 @@ use std::sync::Arc;
 use hearth_base::jid::{Domain, Localpart};
 use hearth_service::names::{Field, username};
 use hearth_service::pagination::FieldType;
-use hearth_service::rooms::{Affiliates, RoomForm};
+use hearth_service::rooms::{Affiliates, Intent, RoomForm};
 use hearth_service::users::lookup::SearchTerms;
 use hearth_state::rooms::{Address, Room, RoomOrigin, Settings};
 use maud::{Markup, html};
@@ -202,29 +202,30 @@ pub(crate) async fn create(call: &Call) -> Result<FormOutcome> {
     }
 
     let owner = call.name_to_store("owner", Field::Affiliate)?;
-    let initial = Settings::initial(RoomOrigin::Console);
+    let initial = Settings::initial(RoomOrigin::Administrator);
+    let roles = initial
+        .broadcast
+        .iter()
+        .map(|role| role.as_str().to_owned());
     let form = RoomForm {
         name: Some(address.room.to_string()),
         natural_name: Some(call.form.optional("title").unwrap_or(name).to_owned()),
-        broadcast: initial
-            .broadcast
-            .iter()
-            .map(|role| role.as_str().to_owned())
-            .collect(),
-        flags: Settings {
+        broadcast: Some(roles.collect()),
+        switches: Settings {
             members_only: call.form.has("members_only"),
-            ..initial
-        },
+            ..initial.clone()
+        }
+        .into(),
         owners: Affiliates {
-            users: vec![owner.named.exact(own)],
-            groups: Vec::new(),
+            users: Some(vec![owner.named.exact(own)]),
+            groups: None,
         },
         ..RoomForm::default()
     };
     let label = hearth_state::services::label(service, own);
     call.service()
         .rooms
-        .put_room(&call.caller(), label, form, false)
+        .put_room(&call.caller(), label, form, Intent::Create, false)
         .await?;
 
     let page = link("room", &[("name", address.jid().as_str())]);

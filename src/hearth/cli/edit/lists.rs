@@ -48,7 +48,7 @@ impl KeyedList {
 pub(crate) enum Names {
     Users,
     Groups,
-    /// As in Openfire's rooms: a bare name is a group if there is one, else a domain if it has a dot, else a user.
+    /// As in Openfire's rooms: a bare name is a domain if it has a dot, and else a user.
     Affiliates,
 }
 
@@ -169,7 +169,12 @@ impl ListReader {
             .collect()
     }
 
-    /// The object and the key for a name in an option. `None` if it is invalid.
+    fn has_group(&self, name: &str) -> bool {
+        let name = name.to_lowercase();
+        self.groups.iter().any(|group| group.to_lowercase() == name)
+    }
+
+    /// The object and the key for a name in an option. `None` if it is invalid, or is a group's in a list of users.
     fn typed(&self, name: &str, list: &KeyedList) -> Option<(&'static str, String)> {
         let user = |jid: BareJid| (list.object, user_key(&jid, &self.own));
 
@@ -180,9 +185,7 @@ impl ListReader {
             (Names::Affiliates, reference) => match reference.ok()? {
                 Reference::Jid(jid) => user(jid),
                 Reference::Group(group) => (GROUP_AFFILIATIONS, group),
-                Reference::GroupOrName(name) if self.groups.contains(&name) => {
-                    (GROUP_AFFILIATIONS, name)
-                }
+                Reference::GroupOrName(name) if self.has_group(&name) => return None,
                 Reference::GroupOrName(name) => user(listed_name(&name, &self.own).ok()?),
             },
         })

@@ -28,7 +28,7 @@ pub(crate) static CHAT_ROOMS: Resource = Resource {
     verbs: VERBS,
 };
 
-/// The lists that take accounts, domains and groups.
+/// The lists that take accounts and domains.
 const AFFILIATE_LISTS: [&str; 4] = ["owners", "admins", "members", "outcasts"];
 
 /// The server sets them.
@@ -49,7 +49,7 @@ static VERBS: &[Verb] = &[
         .also(&[&api::rooms::bulk::GET, &api::rooms::documents::GET]),
     verb(
         "create",
-        "Create a room, public and persistent by default",
+        "Create a room, by default public, persistent and with an archive",
         &api::rooms::CREATE,
     )
     .without(DATES)
@@ -58,7 +58,7 @@ static VERBS: &[Verb] = &[
     .run(create),
     verb(
         "create-many",
-        "Create or replace the rooms listed in a file",
+        "Create or replace the rooms in a file for Openfire's API, where omitted switches are off",
         &api::rooms::bulk::CREATE,
     )
     .without(&["/chatRooms"])
@@ -179,7 +179,7 @@ const OCCUPANTS: &[(&str, &str)] = &[
     ("AFFILIATION", "affiliation"),
 ];
 
-/// The API would read an unknown value as `anyone`. An empty one stands for that default.
+/// An empty value stands for the default, `anyone`.
 const ALLOW_PM: Override = ("/allowPM", |arg| {
     let anyone = clap::builder::PossibleValue::new("anyone").alias("");
     let values = PossibleValuesParser::new([
@@ -283,7 +283,7 @@ fn resolve(shell: &CommandContext, room: &mut JsonObject) -> Result<(), Failure>
 
 /// The API's own defaults would make a hidden, temporary room.
 fn new_room() -> JsonObject {
-    let initial = Settings::initial(RoomOrigin::Document);
+    let initial = Settings::initial(RoomOrigin::Administrator);
     let value = |setting: &Setting| match &setting.kind {
         SettingKind::Switch(switch) => Some((switch.get)(&initial).into()),
         SettingKind::Broadcast => Some(Value::from_iter(
@@ -305,10 +305,9 @@ fn new_room() -> JsonObject {
 /// Fails if the room exists. `POST` would replace it, which nobody expects of `create`.
 fn create(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let file = EntityFile::read(matches)?;
-    let mut room = body::fields(verb, matches, file.as_ref())?;
-    if file.is_none() {
-        room = body::merged(new_room(), &room);
-    }
+    let mut given = body::fields(verb, matches, file.as_ref())?;
+    given.retain(|_, value| !value.is_null());
+    let mut room = body::merged(new_room(), &given);
 
     // The names in a file are in the API's own notation.
     let mut options = body::changes(verb, matches)?;

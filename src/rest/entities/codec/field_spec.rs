@@ -124,10 +124,11 @@ impl FieldSpec {
         }
     }
 
-    /// The last child element for this field: a repeated element replaces the one before.
+    /// The last child element for this field: a repeated element replaces the one before. A nil one is absent.
     pub(crate) fn in_xml<'e>(&self, parent: &'e Element) -> Option<&'e Element> {
         let last = |name: &str| parent.children_named(name).last();
-        last(self.name).or_else(|| last(self.alias?))
+        let found = last(self.name).or_else(|| last(self.alias?));
+        found.filter(|element| !element.is_nil)
     }
 
     /// The value of this field in an object. A bare array stands for an entity that consists only

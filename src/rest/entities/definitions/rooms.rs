@@ -24,29 +24,29 @@ entity! {
         /// When its settings last changed.
         modification_date: Option<Date> => element("modificationDate"),
         /// The maximum number of occupants; 0 means unlimited.
-        max_users: i32 => element("maxUsers"),
+        max_users: Option<i32> => element("maxUsers"),
         /// Whether the room outlives its last occupant.
-        persistent: bool => element("persistent"),
+        persistent: Option<bool> => element("persistent"),
         /// Whether the room is listed.
-        public_room: bool => element("publicRoom"),
+        public_room: Option<bool> => element("publicRoom"),
         /// Whether users may register with the room.
-        registration_enabled: bool => element("registrationEnabled"),
+        registration_enabled: Option<bool> => element("registrationEnabled"),
         /// Whether everyone sees the occupants' real JIDs.
-        can_anyone_discover_jid: bool => element("canAnyoneDiscoverJID"),
+        can_anyone_discover_jid: Option<bool> => element("canAnyoneDiscoverJID"),
         /// Whether occupants may change the subject.
-        can_occupants_change_subject: bool => element("canOccupantsChangeSubject"),
+        can_occupants_change_subject: Option<bool> => element("canOccupantsChangeSubject"),
         /// Whether occupants may invite others.
-        can_occupants_invite: bool => element("canOccupantsInvite"),
+        can_occupants_invite: Option<bool> => element("canOccupantsInvite"),
         /// Whether occupants may change their nickname.
-        can_change_nickname: bool => element("canChangeNickname"),
+        can_change_nickname: Option<bool> => element("canChangeNickname"),
         /// Whether messages are archived.
-        log_enabled: bool => element("logEnabled"),
+        log_enabled: Option<bool> => element("logEnabled"),
         /// Whether members may only enter under their registered nickname.
-        login_restricted_to_nickname: bool => element("loginRestrictedToNickname"),
+        login_restricted_to_nickname: Option<bool> => element("loginRestrictedToNickname"),
         /// Whether only members may enter.
-        members_only: bool => element("membersOnly"),
+        members_only: Option<bool> => element("membersOnly"),
         /// Whether only those with voice may speak.
-        moderated: bool => element("moderated"),
+        moderated: Option<bool> => element("moderated"),
         /// The roles whose presence is broadcast: moderator, participant, visitor.
         broadcast_presence_roles: Option<Vec<Cow<'a, str>>> =>
             wrapped("broadcastPresenceRoles", "broadcastPresenceRole"),

@@ -75,8 +75,8 @@ prop_compose! {
         (room_name, subject, allow_pm) in (of(text()), of(text()), of(text())),
         password in of(text()),
         millis in of(0..253_402_300_800_000_i64),
-        max_users in any::<i32>(),
-        flags in any::<[bool; 3]>(),
+        max_users in any::<Option<i32>>(),
+        flags in any::<[Option<bool>; 3]>(),
         lists in (texts(), texts(), texts()),
     ) -> ChatRoom<'static> {
         let texts = |texts: Option<Vec<String>>| Some(texts?.into_iter().map(Into::into).collect());

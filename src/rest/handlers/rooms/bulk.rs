@@ -2,14 +2,13 @@
 
 use hearth_service::Invalid;
 use hearth_service::rooms::RoomForm;
-use hearth_state::State;
 
 use super::lookup::{self, Invite, RoomPath, ServiceName};
-use super::{NOT_CREATED, View, likely_mistakes, wire};
+use super::{NOT_CREATED, View, kept_warning, unknown_names, wire};
 use crate::entities::{ChatRoom, ChatRooms, Entity, RoomResult, RoomResults};
 use crate::handlers::prelude::*;
 
-/// How many warnings a response has at most, because proxies limit the size of headers.
+/// How many warnings of one kind a response has at most, because proxies limit the size of headers.
 const WARNINGS_MAX: usize = 5;
 
 /// A body with many rooms, to which the larger size limit applies.
@@ -37,8 +36,11 @@ async fn create(
     Query(invite): Query<Invite>,
     Forms(forms): Forms,
 ) -> Result<Encoded<RoomResults>> {
-    call.warn_of(|state| warnings(call, state, service.as_str(), &forms))
-        .await;
+    call.warn_of(|state| {
+        let of_room = |form| unknown_names(call, state, service.as_str(), form);
+        first_distinct(forms.iter().flat_map(of_room))
+    })
+    .await;
 
     let names: Vec<_> = forms.iter().map(RoomForm::shown_name).collect();
     let rooms = &call.service.rooms;
@@ -46,29 +48,33 @@ async fn create(
     let outcomes = rooms.put_rooms(&call.caller, service.as_str(), forms, invite);
 
     let mut results = RoomResults::default();
+    let mut warnings = Vec::new();
     for (room_name, outcome) in names.into_iter().zip(outcomes.await?) {
+        if let (Some(name), Ok(kept)) = (&room_name, &outcome) {
+            warnings.extend(kept_warning(name, kept));
+        }
+
         let (list, result_type) = match outcome {
-            Ok(()) => (&mut results.success, "Success"),
+            Ok(_) => (&mut results.success, "Success"),
             Err(_) => (&mut results.failure, "Failure"),
         };
         list.push(RoomResult {
             room_name,
             result_type: Some(result_type.to_owned()),
             message: Some(match outcome {
-                Ok(()) => "Room was successfully created".to_owned(),
+                Ok(_) => "Room was successfully created".to_owned(),
                 Err(error) => format!("Room creation failed due to {}", reason(&error)),
             }),
         });
     }
+
+    for warning in first_distinct(warnings) {
+        call.headers.warn(&warning);
+    }
     Ok(call.encode(&results))
 }
 
-/// The first distinct warnings that the rooms would get one by one.
-fn warnings(call: &Call, state: &State, service: &str, forms: &[RoomForm]) -> Vec<String> {
-    let all = forms
-        .iter()
-        .flat_map(|form| likely_mistakes(call, state, service, form));
-
+fn first_distinct(all: impl IntoIterator<Item = String>) -> Vec<String> {
     let mut found = Vec::new();
     for warning in all {
         if found.contains(&warning) {
@@ -137,6 +143,7 @@ async fn get(call: &Call, room: BulkRoom, view: Query<View>) -> Result<Encoded<C
 /// - `IllegalArgument`
 /// - `RoomNotAllowed`
 /// - `ServiceNotFound`
+/// - `GroupNotFound`
 /// - `NotAllowed`: a JID is in two lists, no owner would be left, or there are too many rooms or affiliations.
 #[endpoint(PUT "/plugins/restapi/v1/chatrooms/bulk", ROOMS, version(item))]
 async fn update(

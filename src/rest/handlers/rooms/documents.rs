@@ -60,8 +60,8 @@ async fn get(call: &Call, room: RoomPath) -> Result<Json<RoomDocument>> {
 
 /// Change some settings or affiliations of a room.
 ///
-/// Takes a JSON Merge Patch. With `If-None-Match: *` it creates the room: persistent, public, and owned by `admin`
-/// unless the patch says otherwise.
+/// Takes a JSON Merge Patch. With `If-None-Match: *` it creates the room: persistent, public, with an archive, and owned
+/// by an administrator, unless the patch says otherwise.
 ///
 /// ```json
 /// {"description": "Tea at five", "affiliations": {"mira": "admin", "tobias": null}}

@@ -8,15 +8,13 @@ mod wire;
 use hearth_base::jid::Localpart;
 use hearth_base::scopes::{Area, Scope};
 use hearth_service::Invalid;
-use hearth_service::names::Named;
-use hearth_service::rooms::RoomForm;
-use hearth_service::rooms::{NamedRoom, listed_reading};
+use hearth_service::rooms::{Intent, RoomForm};
 use hearth_state::State;
-use hearth_state::affiliations::Affiliate;
-use hearth_state::rooms::{AllowPm, Room};
+use hearth_state::rooms::Room;
 use hearth_state::services::domain_of;
 use lookup::{Invite, RoomPath, ServiceName, item};
 
+use super::patches::suggest_name;
 use super::prelude::*;
 use crate::entities::{ChatRoom, ChatRooms};
 
@@ -88,13 +86,17 @@ async fn list(
 
 /// Create or replace a room.
 ///
-/// Requires `roomName`. **An existing room is replaced,** also with status 201; its occupants and history are kept.
+/// Requires `roomName`. In a new room, omitted fields are false, 0 or empty, and `allowPM` is `anyone`. A minimal body
+/// therefore creates a hidden room that is destroyed when its last occupant leaves. If `owners` lists nobody, an
+/// administrator becomes an owner. A negative `maxUsers` means no limit.
 ///
-/// **Omitted fields are reset** to false, 0 or empty, except that `allowPM` becomes `anyone`, `creationDate` is kept,
-/// and the owner is `admin`. A minimal body therefore creates a hidden room that is destroyed when its last occupant
-/// leaves. A negative `maxUsers` means no limit, and an unknown `allowPM` is read as `anyone`. In `owners`, `admins`,
-/// `members` and `outcasts`, a string with a dot may be a domain. Listing the same JID in two of them is an error; for
-/// a name without a domain, the first list wins.
+/// **An existing room is overwritten** as by `PUT`, also with status 201. The request is refused if it would open that room,
+/// lift a ban or end its persistence.
+///
+/// In `owners`, `admins`, `members` and `outcasts`, a name is the account that has it, and never a group. If there is no
+/// such account, a name with a dot is a domain. A domain that the list already has stays one. Listing the same JID in two
+/// lists is an error; between a name and its JID, the first list wins, unless the other is a ban. The lists of groups take
+/// only groups that exist, in any letter case.
 ///
 /// A missing chat service is created, unless the property `plugin.restapi.muc.create-missing-services.enabled` is
 /// `false`. Anyone can be the first owner of a new room, unless `xmpp.muc.create.anyone` is `true`. In that case the
@@ -110,8 +112,9 @@ async fn list(
 /// - `IllegalArgument`, `Unable to parse value as jid: …`
 /// - `RoomNotAllowed`, `Could not create the channel`
 /// - `ServiceNotFound`
-/// - `NotAllowed`, `Could not create the channel`: a JID is in two lists, no owner would be left, or there are too many
-///   rooms or affiliations.
+/// - `GroupNotFound`
+/// - `NotAllowed`, `Could not create the channel`: a JID is in two lists, or there are too many rooms or affiliations.
+///   Alternatively, the message says that no owner would be left, or that the existing room would be weakened.
 #[endpoint(POST "/plugins/restapi/v1/chatrooms", ROOMS)]
 async fn create(
     call: &Call,
@@ -121,7 +124,9 @@ async fn create(
 ) -> Result<Created> {
     let form = wire::form(body.ok_or_else(|| IllegalArgument.with(NOT_CREATED, ""))?);
     let room = RoomPath::new(call, service, form.shown_name().unwrap_or_default());
-    Ok(Created(put(call, &room, form, invite, NOT_CREATED).await?))
+    Ok(Created(
+        put(call, &room, form, Intent::Create, invite).await?,
+    ))
 }
 
 /// Read a room.
@@ -161,15 +166,21 @@ fn redactor(call: &Call) -> impl Fn(ChatRoom<'_>) -> ChatRoom<'_> + use<> {
 
 /// Create or replace a room.
 ///
-/// Works like `POST /chatrooms`, with status 200 and the error message `Could not update the channel`, so it also
-/// **creates a missing room**. With `If-None-Match: *` it creates a room but never replaces one. A room cannot be
-/// renamed.
+/// Takes the body of `POST /chatrooms`, and also **creates a missing room**. With `If-None-Match: *` it creates a room but
+/// never replaces one. A room cannot be renamed, and keeps its occupants, its history and its `creationDate`.
+///
+/// **Omitted fields are reset, unless that would weaken the room.** These stay, and a `Warning` header names them:
+/// `password`, `maxUsers`, `persistent`, `logEnabled`, `loginRestrictedToNickname`, `membersOnly`, `moderated`,
+/// `broadcastPresenceRoles`, `allowPM`, the owners and the bans. Admins and members stay only if the body has no list of
+/// users or groups at all. Whoever the body lists leaves the list that they were in. `null` counts as omitted; to clear a
+/// field, send `false`, 0, an empty string or an empty list.
 ///
 /// # Errors
 /// - `IllegalArgument`, `Could not update the channel. The room name is different to the entity room name.`
 /// - `IllegalArgument`, `Could not update the channel: …`, or `Unable to parse value as jid: …`
 /// - `RoomNotAllowed`, `Could not update the channel`
 /// - `ServiceNotFound`
+/// - `GroupNotFound`
 /// - `NotAllowed`, `Could not update the channel`: a JID is in two lists, no owner would be left, or there are too many
 ///   rooms or affiliations.
 #[endpoint(PUT "/plugins/restapi/v1/chatrooms/{roomName}", ROOMS, version(item))]
@@ -186,7 +197,7 @@ async fn update(
         let message = format!("{NOT_UPDATED}. The room name is different to the entity room name.");
         return Err(IllegalArgument.with(message, name));
     }
-    put(call, &room, form, invite, NOT_UPDATED).await
+    put(call, &room, form, Intent::Replace, invite).await
 }
 
 /// Destroy a room.
@@ -209,35 +220,58 @@ async fn put(
     call: &Call,
     room: &RoomPath,
     form: RoomForm,
+    intent: Intent,
     invite: Invite,
-    failure: &'static str,
 ) -> Result<Done> {
     let (rooms, service) = (&call.service.rooms, room.service.as_str());
     let name = form.shown_name().unwrap_or_default();
-    call.warn_of(|state| likely_mistakes(call, state, service, &form))
+    let failure = match intent {
+        Intent::Create => NOT_CREATED,
+        Intent::Replace => NOT_UPDATED,
+    };
+    call.warn_of(|state| unknown_names(call, state, service, &form))
         .await;
 
-    let stored = rooms.put_room(&call.caller, service, form, invite.send_invitations.0);
-    stored.await.reword(|error| match error {
+    let Flag(invite) = invite.send_invitations;
+    let stored = rooms.put_room(&call.caller, service, form, intent, invite);
+    let kept = stored.await.reword(|error| match error {
         ServiceError::Refused(Refusal::RoomForbidden(_)) => {
-            Some(RoomNotAllowed.with(failure, name))
+            Some(RoomNotAllowed.with(failure, &name))
         }
-        ServiceError::Refused(
-            Refusal::AffiliatesTwice(_) | Refusal::LastOwner | Refusal::TooMany(_),
-        ) => Some(NotAllowed.with(failure, name)),
+        ServiceError::Refused(Refusal::AffiliatesTwice(_) | Refusal::TooMany(_)) => {
+            Some(NotAllowed.with(failure, &name))
+        }
+        ServiceError::Refused(Refusal::LastOwner) => {
+            let message = format!("{failure}: {error}; name one in owners");
+            Some(NotAllowed.with(message, &name))
+        }
+        ServiceError::Refused(Refusal::CreationWeakensRoom) => {
+            Some(NotAllowed.with(format!("{failure}: {error}"), &name))
+        }
+        ServiceError::Refused(Refusal::GroupNotFound(_)) => suggest_name(call, error),
         ServiceError::Invalid(Invalid::ServiceName(service)) => {
             Some(IllegalArgument.with(format!("{failure}: {error}"), service))
         }
         ServiceError::Invalid(Invalid::Missing(_) | Invalid::RoomName(_) | Invalid::Role(_)) => {
-            Some(IllegalArgument.with(format!("{failure}: {error}"), name))
+            Some(IllegalArgument.with(format!("{failure}: {error}"), &name))
         }
         error => room.error(error, &name),
     })?;
+
+    if let Some(warning) = kept_warning(&name, &kept) {
+        call.headers.warn(&warning);
+    }
     Ok(Done)
 }
 
-/// COMPAT(openfire): these mistakes are no errors.
-fn likely_mistakes(call: &Call, state: &State, service: &str, form: &RoomForm) -> Vec<String> {
+/// Openfire would have reset these fields, which a script may rely on.
+fn kept_warning(room: &str, kept: &[String]) -> Option<String> {
+    let fields = kept.join(", ");
+    (!kept.is_empty()).then(|| format!("the room {room} keeps what the request omits: {fields}"))
+}
+
+/// Warnings about a service or users that do not exist. That is no error, because scripts create rooms first.
+fn unknown_names(call: &Call, state: &State, service: &str, form: &RoomForm) -> Vec<String> {
     let own = call.service.domain();
     let mut found = Vec::new();
 
@@ -247,45 +281,6 @@ fn likely_mistakes(call: &Call, state: &State, service: &str, form: &RoomForm) -
         ));
     }
 
-    let is_unknown = |name: &&str| !AllowPm::from_name(name).as_str().eq_ignore_ascii_case(name);
-    if let Some(name) = form.allow_pm.as_deref().filter(is_unknown) {
-        found.push(format!("allowPM cannot be {name}, and is set to anyone"));
-    }
-
-    let lists = [&form.owners, &form.admins, &form.members, &form.outcasts];
-    let is_known = |name: &String| {
-        name.contains('@')
-            || state.groups.contains(name)
-            || state
-                .rooms
-                .banning(&Affiliate::Group(name.clone()))
-                .next()
-                .is_some()
-    };
-    if let Some(name) = lists
-        .iter()
-        .flat_map(|list| &list.groups)
-        .find(|name| !is_known(name))
-    {
-        found.push(format!(
-            "there is no group {name}, so it is stored as a user"
-        ));
-    }
-
-    // Clients write back the entries that they have read.
-    let stored = NamedRoom::new(service, form.name.as_deref().unwrap_or_default(), own).find(state);
-    let is_new = |named: &Named| {
-        !stored
-            .as_ref()
-            .is_ok_and(|(_, room)| room.affiliations.of(&named.affiliate(own)).is_some())
-    };
-    let users = lists.iter().flat_map(|list| &list.users);
-    let users = users.filter_map(|text| {
-        Some((
-            text.as_str(),
-            listed_reading(text, state, own).filter(is_new)?,
-        ))
-    });
-    found.extend(call.doubtful_names(state, users));
+    found.extend(call.doubtful_names(state, form.new_users(service, state, own)));
     found
 }

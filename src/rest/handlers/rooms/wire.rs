@@ -7,15 +7,14 @@ use hearth_base::clock::Timestamp;
 use hearth_service::rooms::{Affiliates, RoomForm};
 use hearth_state::State;
 use hearth_state::affiliations::{Affiliate, Affiliation};
-use hearth_state::rooms::{AllowPm, Password, Room, Settings};
+use hearth_state::rooms::{Password, Room, SettingsPatch};
 
 use crate::entities::{ChatRoom, Date};
 
 pub(crate) fn form(room: ChatRoom) -> RoomForm {
     let text = |text: Option<Cow<str>>| text.map(Cow::into_owned);
     let texts = |texts: Option<Vec<Cow<str>>>| {
-        let texts = texts.unwrap_or_default().into_iter();
-        texts.map(Cow::into_owned).collect::<Vec<_>>()
+        texts.map(|texts| Vec::from_iter(texts.into_iter().map(Cow::into_owned)))
     };
     let listed = |users, groups| Affiliates {
         users: texts(users),
@@ -23,7 +22,7 @@ pub(crate) fn form(room: ChatRoom) -> RoomForm {
     };
     RoomForm {
         name: text(room.room_name),
-        flags: Settings {
+        switches: SettingsPatch {
             persistent: room.persistent,
             public: room.public_room,
             registration_enabled: room.registration_enabled,
@@ -39,9 +38,9 @@ pub(crate) fn form(room: ChatRoom) -> RoomForm {
             natural_name: None,
             description: None,
             password: None,
-            max_users: 0,
-            broadcast: Vec::new(),
-            allow_pm: AllowPm::default(),
+            max_users: None,
+            broadcast: None,
+            allow_pm: None,
         },
         natural_name: text(room.natural_name),
         description: text(room.description),
@@ -124,18 +123,18 @@ pub(crate) fn entity<'r>(
             .map(|subject| Cow::Borrowed(&*subject.text)),
         creation_date: Some(Date(room.created.millis())),
         modification_date: Some(Date(room.modified.millis())),
-        max_users: i32::try_from(settings.max_users).unwrap_or(i32::MAX),
-        persistent: settings.persistent,
-        public_room: settings.public,
-        registration_enabled: settings.registration_enabled,
-        can_anyone_discover_jid: settings.can_anyone_discover_jid,
-        can_occupants_change_subject: settings.can_occupants_change_subject,
-        can_occupants_invite: settings.can_occupants_invite,
-        can_change_nickname: settings.can_change_nickname,
-        log_enabled: settings.log_enabled,
-        login_restricted_to_nickname: settings.login_restricted_to_nickname,
-        members_only: settings.members_only,
-        moderated: settings.moderated,
+        max_users: Some(i32::try_from(settings.max_users).unwrap_or(i32::MAX)),
+        persistent: Some(settings.persistent),
+        public_room: Some(settings.public),
+        registration_enabled: Some(settings.registration_enabled),
+        can_anyone_discover_jid: Some(settings.can_anyone_discover_jid),
+        can_occupants_change_subject: Some(settings.can_occupants_change_subject),
+        can_occupants_invite: Some(settings.can_occupants_invite),
+        can_change_nickname: Some(settings.can_change_nickname),
+        log_enabled: Some(settings.log_enabled),
+        login_restricted_to_nickname: Some(settings.login_restricted_to_nickname),
+        members_only: Some(settings.members_only),
+        moderated: Some(settings.moderated),
         broadcast_presence_roles: Some(
             settings
                 .broadcast

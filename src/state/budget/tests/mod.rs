@@ -72,6 +72,7 @@ fn define(address: rooms::Address, members: usize) -> rooms::Definition {
         affiliations: (0..=members).map(entry).collect(),
         invite: false,
         imported: None,
+        overwrite: None,
     }
 }
 

@@ -43,6 +43,8 @@ pub struct Switch {
     /// The interfaces whose new rooms have it on.
     pub on_for: &'static [RoomOrigin],
     pub strict: Option<Strict>,
+    /// Whether turning it off admits more, or ends the room's persistence or its archive.
+    pub is_safeguard: bool,
     /// Set if the XMPP form has a list for it, rather than a boolean.
     pub choice: Option<Choice>,
 }
@@ -69,9 +71,8 @@ pub struct Choice {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RoomOrigin {
     Client,
-    Console,
-    /// The command line, a manifest or a `PATCH`.
-    Document,
+    /// The console, the command line, a manifest or a `PATCH`.
+    Administrator,
 }
 
 impl Setting {
@@ -79,6 +80,23 @@ impl Setting {
         match &self.kind {
             SettingKind::Switch(switch) => Some(switch),
             _ => None,
+        }
+    }
+
+    /// Whether a write that omits it leaves its value in these settings, because a reset would weaken the room. This is a
+    /// rule of the store format.
+    pub(super) fn is_kept_if_omitted(&self, settings: &Settings) -> bool {
+        match &self.kind {
+            SettingKind::Title | SettingKind::Description => false,
+            SettingKind::Password => settings.required_password().is_some(),
+            SettingKind::MaxUsers => settings.max_users > 0,
+            // An empty list stands for all roles.
+            SettingKind::Broadcast => {
+                let roles = &settings.broadcast;
+                !roles.is_empty() && !Role::ALL.iter().all(|role| roles.contains(role))
+            }
+            SettingKind::AllowPm => settings.allow_pm != AllowPm::Anyone,
+            SettingKind::Switch(switch) => switch.is_safeguard && (switch.get)(settings),
         }
     }
 

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::RoomOrigin::{Client, Console, Document};
+use super::RoomOrigin::{Administrator, Client};
 use super::{AllowPm, Choice, Password, Role, Setting, SettingKind, Strict, Switch};
 
 macro_rules! kind {
@@ -44,6 +44,12 @@ macro_rules! settings {
             pub fn of(all: Settings, is_included: impl Fn(&Setting) -> bool) -> Self {
                 let mut settings = SETTINGS.iter();
                 Self { $($field: settings.next().is_some_and(&is_included).then_some(all.$field),)* }
+            }
+
+            /// The positions in [`SETTINGS`] of those that it has no value for.
+            pub fn omitted_positions(&self) -> Vec<usize> {
+                let is_omitted = [$(self.$field.is_none(),)*];
+                (0..is_omitted.len()).filter(|at| is_omitted[*at]).collect()
             }
 
             pub fn applied_to(&self, old: &Settings) -> Settings {
@@ -98,8 +104,9 @@ settings! {
         form_field: "muc#roomconfig_persistentroom",
         label: "Persistent: kept when the last occupant leaves",
     } = Switch {
-        on_for: &[Console, Document],
+        on_for: &[Administrator],
         strict: None,
+        is_safeguard: true,
         choice: None,
     };
 
@@ -110,8 +117,9 @@ settings! {
         form_field: "muc#roomconfig_publicroom",
         label: "Listed in the room directory",
     } = Switch {
-        on_for: &[Client, Console, Document],
+        on_for: &[Client, Administrator],
         strict: Some(Strict { is_on: false, name: "unlisted", position: 3 }),
+        is_safeguard: false,
         choice: None,
     };
 
@@ -122,8 +130,9 @@ settings! {
         form_field: "x-muc#roomconfig_registration",
         label: "Users may register with the room",
     } = Switch {
-        on_for: &[Client, Console],
+        on_for: &[Client, Administrator],
         strict: Some(Strict { is_on: false, name: "without registration", position: 5 }),
+        is_safeguard: false,
         choice: None,
     };
 
@@ -134,8 +143,9 @@ settings! {
         form_field: "muc#roomconfig_whois",
         label: "Real JIDs are visible to all occupants",
     } = Switch {
-        on_for: &[Client, Console],
+        on_for: &[Client, Administrator],
         strict: Some(Strict { is_on: false, name: "semi-anonymous", position: 4 }),
+        is_safeguard: false,
         choice: Some(Choice { label: "Who may discover real JIDs", off: "moderators", on: "anyone" }),
     };
 
@@ -147,6 +157,7 @@ settings! {
     } = Switch {
         on_for: &[],
         strict: None,
+        is_safeguard: false,
         choice: None,
     };
 
@@ -158,6 +169,7 @@ settings! {
     } = Switch {
         on_for: &[],
         strict: Some(Strict { is_on: false, name: "without invitations by occupants", position: 6 }),
+        is_safeguard: false,
         choice: None,
     };
 
@@ -167,8 +179,9 @@ settings! {
         form_field: "x-muc#roomconfig_canchangenick",
         label: "Occupants may change their nicknames",
     } = Switch {
-        on_for: &[Client, Console, Document],
+        on_for: &[Client, Administrator],
         strict: None,
+        is_safeguard: false,
         choice: None,
     };
 
@@ -179,8 +192,9 @@ settings! {
         form_field: "muc#roomconfig_enablearchiving",
         label: "Archive messages",
     } = Switch {
-        on_for: &[Client, Console],
+        on_for: &[Client, Administrator],
         strict: None,
+        is_safeguard: true,
         choice: None,
     };
 
@@ -193,6 +207,7 @@ settings! {
     } = Switch {
         on_for: &[],
         strict: None,
+        is_safeguard: true,
         choice: None,
     };
 
@@ -205,6 +220,7 @@ settings! {
     } = Switch {
         on_for: &[],
         strict: Some(Strict { is_on: true, name: "members-only", position: 1 }),
+        is_safeguard: true,
         choice: None,
     };
 
@@ -217,6 +233,7 @@ settings! {
     } = Switch {
         on_for: &[],
         strict: Some(Strict { is_on: true, name: "moderated", position: 2 }),
+        is_safeguard: true,
         choice: None,
     };
 

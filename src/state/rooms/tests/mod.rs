@@ -204,6 +204,7 @@ fn definition(lists: &[(Affiliation, &str)]) -> Definition {
         affiliations: lists.iter().map(entry).collect(),
         invite: false,
         imported: None,
+        overwrite: None,
     }
 }
 

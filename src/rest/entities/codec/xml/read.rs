@@ -24,6 +24,8 @@ pub struct Element {
     pub at: usize,
     /// Attributes in no namespace, values normalized.
     pub attributes: Vec<(String, String)>,
+    /// Whether it has `xsi:nil`, which is XML's `null`.
+    pub is_nil: bool,
     /// All text directly inside, references resolved, not trimmed.
     pub text: String,
     /// Child elements in order.
@@ -154,6 +156,7 @@ impl<'l> Tree<'l> {
             plain: namespace.is_empty(),
             at,
             attributes: attributes(reader, tag, at)?,
+            is_nil: is_nil(reader, tag),
             ..Element::default()
         });
         Ok(())
@@ -233,6 +236,17 @@ fn attributes(
         }
     }
     Ok(found)
+}
+
+fn is_nil(reader: &NsReader<&[u8]>, tag: &BytesStart) -> bool {
+    const XSI: &str = "http://www.w3.org/2001/XMLSchema-instance";
+
+    tag.attributes().flatten().any(|attribute| {
+        let (namespace, local) = reader.resolver().resolve_attribute(attribute.key);
+        matches!(namespace, ResolveResult::Bound(Namespace(XSI)))
+            && local.as_ref() == "nil"
+            && matches!(attribute.value.trim(), "true" | "1")
+    })
 }
 
 /// The text after the next attribute; `None` if no white space precedes it, which quick-xml would

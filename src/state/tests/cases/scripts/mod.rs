@@ -87,6 +87,7 @@ fn definition() -> rooms::Definition {
         affiliations: vec![owner],
         invite: false,
         imported: None,
+        overwrite: None,
     }
 }
 
