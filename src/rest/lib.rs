@@ -11,6 +11,7 @@
 //! request       the types of a handler's arguments and results
 //! error         the catalogue of errors
 //! handlers      one module for each resource
+//! spelling      tells misspelt names from unknown ones
 //! entities      bodies that exist in XML and JSON, byte-compatible with Openfire
 //! bodies        bodies that exist only in JSON
 //! openapi       generates the OpenAPI documents from the routes
@@ -28,6 +29,7 @@ mod openapi;
 pub mod request;
 pub mod routes;
 pub mod server;
+mod spelling;
 mod userservice;
 pub mod yaml;
 

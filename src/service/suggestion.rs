@@ -14,7 +14,7 @@ pub fn did_you_mean<S: AsRef<str>>(typed: &str, known: impl IntoIterator<Item = 
 }
 
 /// The nearest of `known` with its edit distance, if any is similar. Letter case does not count.
-pub(crate) fn nearest<S: AsRef<str>>(
+pub fn nearest<S: AsRef<str>>(
     typed: &str,
     known: impl IntoIterator<Item = S>,
 ) -> Option<(usize, S)> {

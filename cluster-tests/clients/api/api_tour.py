@@ -88,8 +88,6 @@ class Api:
         method, template = operation.split()
         path = re.sub(r"\{\w+\}", "{}", template).format(*(urllib.parse.quote(str(value), safe="") for value in values))
         headers = {"Authorization": SECRET, "Accept": JSON, **(headers or {})}
-        if self.base == HEARTH:
-            headers["Prefer"] = "handling=strict"
         with requests.request(method, self.node.url + self.base + path, headers=headers, timeout=TIMEOUT, stream=True, **more) as answer:
             content = b""
             for piece in answer.iter_content(None):

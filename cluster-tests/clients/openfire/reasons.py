@@ -6,6 +6,7 @@ HARMLESS = "harmless: "
 # "unlisted" means that the page had no row when the recording was made.
 ROWS = {
     "documented: Openfire answers 500": ["Invalid input", "Adding a user to a missing group", "A user's JID in place of the username"],
+    "documented: an unknown value of a parameter": ["An unknown value of a parameter, such as `expandGroups=1` or `type=ALL`"],
     "documented: group admins": ["Adding or changing group admins"],
     "documented: members-only with new members": ["Making a room members-only and adding its members in one request"],
     "documented: occupants are told of affiliations": ["Granting or revoking an affiliation, or banning"],

@@ -37,5 +37,6 @@ mod room_writes;
 mod rooms;
 mod shared_bookmarks;
 mod silences;
+mod spelling;
 mod undelete;
 mod vcard4;

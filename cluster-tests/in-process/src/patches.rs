@@ -219,6 +219,30 @@ fn a_patch_takes_what_get_returns() {
 }
 
 #[test]
+fn a_status_field_is_ignored_only_in_a_representation_that_has_it() {
+    let items = Items::new("");
+
+    for (path, field, value, is_own) in [
+        ("/keys/portal", "paused", json!(true), true),
+        ("/keys/portal", "state", json!("off"), false),
+        ("/users/ann", "online", json!(true), true),
+        ("/users/ann", "state", json!("locked"), false),
+        ("/groups/Crew", "paused", json!(true), false),
+        ("/bookmarks/board", "warning", json!("old"), true),
+        (&items.webhook, "state", json!("off"), true),
+        (&items.webhook, "paused", json!(true), false),
+    ] {
+        let patch = json!({ field: value });
+        let error = items.api.patch(path, patch.clone()).fails(INVALID);
+        assert!(error["message"].str().contains(field), "{error}");
+
+        let representation = items.api.get(path).ok().with(patch);
+        let response = items.api.patch(path, representation);
+        response.with_status(if is_own { 200 } else { 400 });
+    }
+}
+
+#[test]
 fn a_patch_honours_its_precondition_and_its_scope() {
     let items = Items::new("");
     let (_, reader) =

@@ -553,8 +553,6 @@ fn rooms_are_listed_by_type_and_name() {
         ("", vec!["mug", "tea", "zoo"]),
         ("?type=public", vec!["mug", "tea", "zoo"]),
         ("?type=all", vec!["den", "mug", "tea", "zoo"]),
-        ("?type=ALL", vec![]),
-        ("?type=", vec![]),
         ("?search=", vec!["mug", "tea", "zoo"]),
         ("?search=TEA", vec!["mug", "tea"]),
         ("?type=all&search=tea", vec!["den", "mug", "tea"]),

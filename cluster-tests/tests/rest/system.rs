@@ -59,13 +59,7 @@ fn listeners_are_checked_by_type() {
         "webadmin",
         "",
     ] {
-        for rest in [
-            "",
-            "&encrypted=true",
-            "&encrypted=",
-            "&encrypted=maybe",
-            "&encypted=true",
-        ] {
+        for rest in ["", "&encrypted=true", "&encrypted=", "&encypted=true"] {
             client
                 .get(&format!(
                     "/system/readiness/connections?connectionType={kind}{rest}"

@@ -97,9 +97,9 @@ struct ListenerFilter {
     /// Only listeners of this kind, such as `SOCKET_C2S` or `WEBADMIN`.
     connection_type: String,
     /// Only listeners with direct TLS (true) or without.
-    encrypted: Option<String>,
+    encrypted: Option<Flag>,
     /// The same as `encrypted`, as Openfire's documentation spells it.
-    encypted: Option<String>,
+    encypted: Option<Flag>,
 }
 
 /// Check that every enabled listener accepts connections.
@@ -126,7 +126,7 @@ async fn connections(call: &Call, Query(filter): Query<ListenerFilter>) -> Resul
             let (_, kind) =
                 found.ok_or_else(|| IllegalArgument.with("Unknown connectionType", name))?;
             let encrypted = filter.encrypted.or(filter.encypted);
-            let encrypted = encrypted.map(|text| text.eq_ignore_ascii_case("true"));
+            let encrypted = encrypted.map(|flag| flag.0);
             kind.and_then(|kind| listeners.problem(Some(kind), encrypted))
         }
     };

@@ -8,28 +8,53 @@ use std::marker::PhantomData;
 use hearth_base::jid::Domain;
 use hearth_service::Invalid;
 use hearth_service::patch::{
-    Document, Patch, json_type, member_schema, parse_user_key, patch_schema, user_key,
+    BookmarkDocument, Document, GroupDocument, KeyDocument, Patch, UserDocument, WebhookDocument,
+    json_type, member_schema, parse_user_key, patch_schema, user_key,
 };
 use hearth_state::State;
 use serde_json::{Map, Value};
 
 use super::prelude::*;
 
-/// Fields that change by themselves, or that depend on the caller. A body may have any value for them.
-const STATUS_FIELDS: [&str; 12] = [
-    "at",
-    "behindSeconds",
-    "lastError",
-    "lastSeen",
-    "nextTry",
-    "oldSecretUntil",
-    "online",
-    "paused",
-    "reach",
-    "state",
-    "used",
-    "warning",
-];
+/// A document whose item `GET` returns in another form.
+pub(super) trait Represented: Document {
+    /// The field that names the item. No patch has it, so it shows that a body is a representation.
+    const IDENTIFIER: &str;
+    /// Fields that change by themselves, or that depend on the caller. A representation may have any value for them.
+    const STATUS_FIELDS: &[&str];
+}
+
+impl Represented for UserDocument {
+    const IDENTIFIER: &str = "username";
+    const STATUS_FIELDS: &[&str] = &["lastSeen", "online"];
+}
+
+impl Represented for GroupDocument {
+    const IDENTIFIER: &str = "name";
+    const STATUS_FIELDS: &[&str] = &[];
+}
+
+impl Represented for BookmarkDocument {
+    const IDENTIFIER: &str = "room";
+    const STATUS_FIELDS: &[&str] = &["warning"];
+}
+
+impl Represented for KeyDocument {
+    const IDENTIFIER: &str = "name";
+    const STATUS_FIELDS: &[&str] = &["oldSecretUntil", "paused", "used", "warning"];
+}
+
+impl Represented for WebhookDocument {
+    const IDENTIFIER: &str = "id";
+    const STATUS_FIELDS: &[&str] = &[
+        "at",
+        "behindSeconds",
+        "lastError",
+        "nextTry",
+        "reach",
+        "state",
+    ];
+}
 
 /// A list of a representation, the object of the patch that has its items as keys, and their value there. `None` stands
 /// for `true`. Of two lists with the same object, the later one decides.
@@ -46,7 +71,7 @@ impl<D: Document> Extract for PatchBody<D> {
     }
 }
 
-impl<D: Document> PatchBody<D> {
+impl<D: Represented> PatchBody<D> {
     /// `represent` returns what `GET` would. It is called only if the body is not a plain patch.
     pub(super) async fn resolve(
         self,
@@ -74,7 +99,7 @@ impl<D: Document> PatchBody<D> {
     }
 }
 
-fn reduce<D: Document>(
+fn reduce<D: Represented>(
     fields: &mut Map<String, Value>,
     current: &Value,
     lists: &[KeyedList],
@@ -105,9 +130,11 @@ fn reduce<D: Document>(
             .any(|(list, object, _)| list == field && objects.contains_key(object))
     });
 
-    fields.retain(|field, value| {
-        current.get(field) != Some(value) && !STATUS_FIELDS.contains(&field.as_str())
-    });
+    if fields.contains_key(D::IDENTIFIER) {
+        fields.retain(|field, _| !D::STATUS_FIELDS.contains(&field.as_str()));
+    }
+    fields.retain(|field, value| current.get(field) != Some(value));
+
     let is_read_only =
         |field: &&String| member_schema(&schema, field).is_none() && current.get(field).is_some();
     if let Some(field) = fields.keys().find(is_read_only) {

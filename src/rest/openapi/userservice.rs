@@ -58,7 +58,7 @@ fn responses() -> Map<String, Value> {
         }
         (status.to_string(), response)
     };
-    [200, 403, 408, 413, 429, 500, 503]
+    [200, 400, 403, 408, 413, 429, 500, 503]
         .map(response)
         .into_iter()
         .collect()

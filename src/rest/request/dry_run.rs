@@ -9,7 +9,7 @@ use crate::error::{ApiError, ErrorKind, Result};
 pub(crate) const DRY_RUN: &str = "dryRun";
 
 /// Whether the query requests a dry run. A typo must not turn it into a real write, so anything
-/// that resembles the parameter must be spelled exactly.
+/// that resembles the parameter must be spelled correctly, apart from letter case.
 ///
 /// # Errors
 /// 400 if the parameter is misspelled, is not a boolean, or has conflicting values.
@@ -17,7 +17,7 @@ pub(crate) fn is_requested(query: &QueryString) -> Result<bool> {
     let mut requested = None;
     for (name, value) in query.iter().filter(|(name, _)| resembles_dry_run(name)) {
         let value = boolean::parse(value).ok_or_else(|| invalid_parameter(name))?;
-        if name != DRY_RUN || requested.is_some_and(|before| before != value) {
+        if !name.eq_ignore_ascii_case(DRY_RUN) || requested.is_some_and(|before| before != value) {
             return Err(invalid_parameter(name));
         }
         requested = Some(value);
@@ -48,13 +48,12 @@ mod tests {
             ("dryRun=false", Some(false)),
             ("x=1&dryRun=true", Some(true)),
             ("dryRun=True&dryRun=true", Some(true)),
+            ("dryrun=true", Some(true)),
             ("dryRun=true&dryRun=false", None),
         ] {
             assert_eq!(requested(query), expected, "{query}");
         }
-        for name in [
-            "dryrun", "dry_run", "dry-run", "DryRun", "dry", "+dryRun", "isDryRun",
-        ] {
+        for name in ["dry_run", "dry-run", "dry", "+dryRun", "isDryRun"] {
             assert_eq!(requested(&format!("{name}=true")), None, "{name}");
         }
         for value in ["", "=", "=1", "=yes", "=treu", "=true+"] {

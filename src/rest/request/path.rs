@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use percent_encoding::{percent_decode, percent_decode_str};
 
 use crate::entities::Charset;
+use crate::spelling::{self, Misspelling};
 
 /// A percent-escape is malformed, or the escaped bytes are not text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -91,6 +92,22 @@ impl QueryString {
         self
     }
 
+    /// Gives each parameter that differs from a known one only in letter case that one's name.
+    ///
+    /// # Errors
+    /// A name is a near miss, or has two spellings with different values. The names are corrected nevertheless.
+    pub(crate) fn correct_case(&mut self, known: &[&'static str]) -> Result<(), Misspelling> {
+        let checked = spelling::check(self.iter(), known.iter().copied());
+        let checked = checked.map_err(|(error, _)| error);
+
+        for (name, _) in &mut self.0 {
+            if let Some(known) = known.iter().find(|known| known.eq_ignore_ascii_case(name)) {
+                (*known).clone_into(name);
+            }
+        }
+        checked
+    }
+
     /// The first value of a parameter; `?x` without `=` is the empty string.
     pub fn get(&self, name: &str) -> Option<&str> {
         self.0
@@ -105,7 +122,7 @@ impl QueryString {
     }
 
     /// All parameters, in order.
-    pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
+    pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> + Clone {
         self.0.iter().map(|(name, value)| (&**name, &**value))
     }
 }

@@ -60,8 +60,7 @@ impl QueryValue for bool {
     }
 }
 
-/// COMPAT(openfire): `true` in any letter case is true, and everything else is false. New parameters
-/// use `bool`.
+/// `true` or `false` in any letter case; the pipeline has refused other values. False if the parameter is absent.
 #[derive(Clone, Copy)]
 pub(crate) struct Flag(pub bool);
 
@@ -70,6 +69,14 @@ impl QueryValue for Flag {
 
     fn read(query: &QueryString, name: &str) -> Result<Self> {
         Ok(Self(query.get(name).is_some_and(boolean::is_true)))
+    }
+}
+
+impl QueryValue for Option<Flag> {
+    const TYPE: ValueType = ValueType::Boolean;
+
+    fn read(query: &QueryString, name: &str) -> Result<Self> {
+        Ok(query.get(name).map(|text| Flag(boolean::is_true(text))))
     }
 }
 

@@ -182,7 +182,7 @@ pub(super) async fn dispatch<R: Request>(
     let (body, upload) = take_body(&mut request, endpoint, limits).await?;
     caller.idempotency_key = request.idempotency_key(&caller.name, &body)?;
 
-    let query = QueryString::parse(request.query()).map_err(|_| {
+    let mut query = QueryString::parse(request.query()).map_err(|_| {
         ErrorKind::IllegalArgument.with(
             "The query has a percent-escape that is not UTF-8",
             request.path(),
@@ -191,7 +191,7 @@ pub(super) async fn dispatch<R: Request>(
 
     // A misspelt `dryRun` has an error of its own, so it is checked before the other parameters.
     let is_dry_run = dry_run::applies(endpoint, &query)?;
-    strict::check_query(endpoint, &query)?;
+    strict::check_query(endpoint, &mut query)?;
     let query = query.with_default("encoding", request.csv_charset());
 
     // Starting a dry run removes the caller's idempotency key, so a dry run is never replayed.

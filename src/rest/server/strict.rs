@@ -23,8 +23,10 @@ pub(super) fn is_preferred(request: &HttpRequest, preference: &str, wanted: &str
     found.is_some_and(|(_, value)| value.trim().trim_matches('"').eq_ignore_ascii_case(wanted))
 }
 
-pub(super) fn check_query(endpoint: &Endpoint, query: &QueryString) -> Result<()> {
-    if endpoint.base == Base::Openfire {
+/// Hearth's API takes only its own parameters. Openfire's takes them in any letter case, which is corrected here, and
+/// ignores those that resemble none.
+pub(super) fn check_query(endpoint: &Endpoint, query: &mut QueryString) -> Result<()> {
+    if query.iter().next().is_none() {
         return Ok(());
     }
     if query.is_full() {
@@ -33,16 +35,29 @@ pub(super) fn check_query(endpoint: &Endpoint, query: &QueryString) -> Result<()
 
     // A write without dry runs accepts `dryRun=false`, and has an error of its own for `true`.
     let dry_run = (!endpoint.is_read()).then_some(&DRY_RUN_PARAMETER);
-    for (name, value) in query.iter() {
-        let mut known = endpoint
+    let known = Vec::from_iter(
+        endpoint
             .parameters()
             .chain([&CONSISTENCY_PARAMETER])
-            .chain(dry_run);
-        let Some(parameter) = known.find(|parameter| parameter.name == name) else {
-            return Err(unknown_parameter(endpoint, name));
-        };
+            .chain(dry_run),
+    );
 
-        if let Some(expected) = expectation(parameter, value, query) {
+    if endpoint.base == Base::Openfire {
+        let names = Vec::from_iter(known.iter().map(|parameter| parameter.name));
+        query
+            .correct_case(&names)
+            .map_err(|error| IllegalArgument.with(error.to_string(), error.written()))?;
+    }
+
+    for (name, value) in query.iter() {
+        let parameter = known.iter().find(|parameter| parameter.name == name);
+        let expected = match (endpoint.base, parameter) {
+            (Base::Hearth, Some(parameter)) => expectation(parameter, value, query),
+            (Base::Hearth, None) => return Err(unknown_parameter(endpoint, name)),
+            (Base::Openfire, Some(parameter)) => openfire_expectation(parameter, value),
+            (Base::Openfire, None) => None,
+        };
+        if let Some(expected) = expected {
             return Err(IllegalArgument.with(format!("{name} must be {expected}"), value));
         }
     }
@@ -60,9 +75,24 @@ fn unknown_parameter(endpoint: &Endpoint, name: &str) -> ApiError {
 
 /// What the value should have been, if it is wrong.
 fn expectation(parameter: &Parameter, value: &str, query: &QueryString) -> Option<String> {
-    Some(match parameter.value_type {
-        ValueType::List => return None,
-        _ if query.get(parameter.name) != Some(value) => "given only once".to_owned(),
+    match parameter.value_type {
+        ValueType::List => None,
+        _ if query.get(parameter.name) != Some(value) => Some("given only once".to_owned()),
+        value_type => expected_of_type(value_type, value),
+    }
+}
+
+/// COMPAT(openfire): a parameter can be repeated, an empty switch is off, and the handlers word the errors for numbers.
+fn openfire_expectation(parameter: &Parameter, value: &str) -> Option<String> {
+    match parameter.value_type {
+        ValueType::Integer => None,
+        ValueType::Boolean if value.is_empty() => None,
+        value_type => expected_of_type(value_type, value),
+    }
+}
+
+fn expected_of_type(value_type: ValueType, value: &str) -> Option<String> {
+    Some(match value_type {
         ValueType::Boolean if boolean::parse(value).is_none() => "true or false".to_owned(),
         ValueType::Integer if value.parse::<i128>().is_err() => "a whole number".to_owned(),
         ValueType::OneOf(values) if !values.contains(&value) => values.join(" or "),

@@ -135,12 +135,16 @@ impl UserService {
 
         let form = self.form(request, payload).await?;
         let charset = form_type(request).and_then(negotiation::charset);
-        let raw =
+        let mut raw =
             RawParameters::parse(request.query_string(), &form, charset).ok_or(Code::Illegal)?;
+        let spelling = raw.correct_case();
         let parameters = raw.typed().map_err(|_| Code::Illegal)?;
         let state = self
             .authenticate(state, address, &parameters.secret)
             .await?;
+
+        // A wrong secret is reported first.
+        spelling.map_err(|error| Reply::misspelt(&error))?;
 
         let mut caller = Caller::new(SECRET_HOLDER, address, VIA);
         caller.idempotency_key = idempotency::key_of_any_method(request, &caller.name, &form)

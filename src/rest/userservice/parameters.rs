@@ -8,6 +8,7 @@ use crate::error::Result;
 use crate::request::dry_run::is_requested;
 use crate::request::{QueryString, QueryValue};
 use crate::routes::ValueType;
+use crate::spelling::Misspelling;
 
 // It holds secrets, so it has no `Debug`. The doc comments are in the OpenAPI document.
 #[derive(Parameters)]
@@ -47,6 +48,16 @@ impl RawParameters {
             query: QueryString::parse(query).ok()?,
             form: QueryString::parse_form(form, charset).ok()?,
         })
+    }
+
+    /// See [`QueryString::correct_case`].
+    pub(super) fn correct_case(&mut self) -> std::result::Result<(), Misspelling> {
+        let known = <UserServiceParameters as crate::request::Parameters>::ALL;
+        let names = Vec::from_iter(known.iter().map(|parameter| parameter.name));
+
+        let in_query = self.query.correct_case(&names);
+        let in_form = self.form.correct_case(&names);
+        in_query.and(in_form)
     }
 
     /// The query takes precedence over the form. No value is refused here, because a wrong secret is reported first.

@@ -8,6 +8,7 @@ use hearth_service::ServiceError;
 use hearth_state::Refusal;
 
 use crate::error::ErrorKind;
+use crate::spelling::Misspelling;
 
 /// An error code; clients match on its text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -81,6 +82,16 @@ impl Reply {
             status,
             ..code.into()
         }
+    }
+
+    /// Clients match on the element, so the explanation follows it as a comment.
+    pub(crate) fn misspelt(error: &Misspelling) -> Self {
+        // A comment cannot contain two hyphens in a row.
+        let message = escaped(&error.to_string(), EscapeContext::Text).replace("--", "__");
+
+        let mut reply = Self::error(StatusCode::BAD_REQUEST, Code::Illegal);
+        reply.body.extend(["<!-- ", &message, " -->"]);
+        reply
     }
 
     /// The response to a caller with too many failed logins.

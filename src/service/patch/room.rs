@@ -185,7 +185,8 @@ impl RoomDocument {
                 .iter()
                 .filter_map(|name| Role::from_name(name))
                 .collect(),
-            allow_pm: AllowPm::from_name(&self.allow_pm),
+            // The schema has refused other values.
+            allow_pm: AllowPm::from_name(&self.allow_pm).unwrap_or_default(),
         }
     }
 }

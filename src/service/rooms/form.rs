@@ -194,15 +194,9 @@ fn without_other_resources(mut names: Vec<UserOrGroup>) -> Vec<UserOrGroup> {
     names
 }
 
-/// Parses the value case-insensitively. An empty one is the default.
 fn allow_pm(name: &str) -> Result<AllowPm, Invalid> {
-    let value = AllowPm::from_name(name);
-    if name.is_empty() || value.as_str().eq_ignore_ascii_case(name) {
-        return Ok(value);
-    }
-
     let problem = "must be anyone, participants, moderators or none";
-    Err(Invalid::field(["allowPM"], problem))
+    AllowPm::from_name(name).ok_or_else(|| Invalid::field(["allowPM"], problem))
 }
 
 /// Parses role names case-insensitively, dropping duplicates.

@@ -130,7 +130,9 @@ fn apply_field(setting: &Setting, form: Submitted, new: &mut Settings) -> Result
                 number => number.parse().map_err(|_| StanzaCondition::NotAcceptable)?,
             };
         }
-        (SettingKind::AllowPm, Some(text)) => new.allow_pm = AllowPm::from_name(&text),
+        (SettingKind::AllowPm, Some(text)) => {
+            new.allow_pm = AllowPm::from_name(&text).ok_or(StanzaCondition::NotAcceptable)?;
+        }
         (SettingKind::Switch(switch), Some(text)) => {
             let is_on = match switch.choice {
                 Some(choice) => text == choice.on,

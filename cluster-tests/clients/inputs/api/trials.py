@@ -6,10 +6,9 @@ from inputs.api.client import Client
 from inputs.api.document import Input
 from inputs.api.lists import list_samples
 from inputs.api.samples import samples
-from inputs.experiment import OMITTED, SAMPLE, Call, MissingFixture, Result, Verdict, changed, label_of, names, never_accepted, try_inputs
+from inputs.experiment import OMITTED, SAMPLE, Call, MissingFixture, Result, changed, label_of, never_accepted, try_inputs
 from inputs.observation import Observation
 
-UNKNOWN_PARAMETER = "?noSuchParameter"
 ADVICE = "Give it a valid sample in inputs/api/samples.py, or a form in which it applies in inputs/api/fixtures.py."
 
 
@@ -21,13 +20,7 @@ class Trials:
 
     def results(self) -> list[Result]:
         results = [result for changes in ({}, *self.fixture.forms) for result in self._try_form(changes)]
-        return [*results, *never_accepted(results, ADVICE), self._try_unknown_parameter()]
-
-    def _try_unknown_parameter(self) -> Result:
-        seen = self.client.observe(self.base | {UNKNOWN_PARAMETER: "1"})
-        is_named = any(names(message, UNKNOWN_PARAMETER) for message in (seen.error or "", *seen.warnings))
-        verdicts = (Verdict.REFUSED, Verdict.UNNAMED) if seen.error else (Verdict.WARNED, Verdict.IGNORED)
-        return Result(str(self.operation), UNKNOWN_PARAMETER, "", verdicts[not is_named], f"{seen.call} -> {seen.error or 'success'}")
+        return [*results, *never_accepted(results, ADVICE)]
 
     def _try_form(self, changes: Call) -> Iterator[Result]:
         """Tries the form itself, and then with each optional object that it lacks and accepts."""

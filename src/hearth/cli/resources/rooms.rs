@@ -188,10 +188,15 @@ const ALLOW_PM: Override = ("/allowPM", |arg| {
         "moderators".into(),
         "none".into(),
     ]);
-    arg.value_parser(values.map(|name| AllowPm::from_name(&name).as_str().to_owned()))
-        .ignore_case(true)
-        .value_name("WHO")
-        .help("Who may send private messages")
+    arg.value_parser(values.map(|name| {
+        AllowPm::from_name(&name)
+            .unwrap_or_default()
+            .as_str()
+            .to_owned()
+    }))
+    .ignore_case(true)
+    .value_name("WHO")
+    .help("Who may send private messages")
 });
 
 // A patch is stricter than the `PUT`, whose spellings these two keep.

@@ -80,6 +80,7 @@ macro_rules! entity {
             use $crate::entities::codec::field::Field;
             use $crate::entities::codec::json::{JsonWriter, Node};
             use $crate::entities::codec::field_spec::FieldSpec;
+            use $crate::entities::codec::names;
             use $crate::entities::codec::read::FieldError;
             use $crate::entities::codec::schema;
             use $crate::entities::codec::selection::Selection;
@@ -131,10 +132,12 @@ macro_rules! entity {
                 }
 
                 fn read_xml(element: &Element) -> Result<Self, FieldError> {
+                    names::check_xml(Self::FIELD_SPECS, element)?;
                     Ok(Self { $($field: Shape::read_xml(&field_specs::$field, element)?,)* })
                 }
 
                 fn read_json(node: &Node) -> Result<Self, FieldError> {
+                    names::check_json(Self::FIELD_SPECS, $root, node)?;
                     Ok(Self { $($field: Shape::read_json(&field_specs::$field, node)?,)* })
                 }
 

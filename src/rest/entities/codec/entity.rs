@@ -30,9 +30,9 @@ pub trait Entity: Default {
     fn field_type(name: &str) -> Option<FieldType>;
     /// The value of a field. With `key`, the value of that property.
     fn field_value(&self, name: &str, key: Option<&str>) -> FieldValue<'_>;
-    /// Reads its fields from an element, whatever its name. Unknown elements are ignored.
+    /// Reads its fields from an element, whatever its name. Unknown elements are ignored, unless they are near misses.
     fn read_xml(element: &Element) -> Result<Self, FieldError>;
-    /// Reads its fields from an object. Unknown keys are ignored.
+    /// Reads its fields from an object. Unknown keys are ignored, unless they are near misses.
     fn read_json(node: &Node) -> Result<Self, FieldError>;
     /// Its schema.
     fn schema() -> Value;
@@ -125,7 +125,8 @@ pub(crate) fn read_value<T>(
 
 /// Reads an entity from the root element of a document.
 pub(crate) fn read_root<E: Entity>(root: &Element) -> Result<E, FieldError> {
-    if root.name == E::XML_ROOT || E::OTHER_ROOTS.contains(&root.name.as_str()) {
+    let is_root = |name: &&str| name.eq_ignore_ascii_case(&root.name);
+    if is_root(&E::XML_ROOT) || E::OTHER_ROOTS.iter().any(is_root) {
         return E::read_xml(root);
     }
     Err(FieldError::new(
@@ -146,13 +147,19 @@ pub(crate) fn read_top<E: Entity>(node: &Node) -> Result<E, FieldError> {
 
 /// COMPAT(openfire): some documented examples wrap the object in the name of the XML root.
 pub(super) fn without_root<E: Entity>(node: &Node) -> &Node {
-    let is_field = |name: &str| E::FIELD_SPECS.iter().any(|spec| spec.name == name);
+    let is_field = |name: &str| {
+        E::FIELD_SPECS
+            .iter()
+            .any(|spec| spec.name.eq_ignore_ascii_case(name))
+    };
     match &node.value {
         Json::Object(members) => match members.as_slice() {
-            [(name, inner)] if name == E::XML_ROOT && !is_field(name) => match inner.value {
-                Json::Object(_) => inner,
-                _ => node,
-            },
+            [(name, inner)] if name.eq_ignore_ascii_case(E::XML_ROOT) && !is_field(name) => {
+                match inner.value {
+                    Json::Object(_) => inner,
+                    _ => node,
+                }
+            }
             _ => node,
         },
         _ => node,

@@ -136,22 +136,30 @@ impl FieldSpec {
     pub(crate) fn in_json<'j>(&self, parent: &'j Node) -> Option<&'j Node> {
         match &parent.value {
             Json::Object(members) => {
-                let last = |name: &str| members.iter().rfind(|(key, _)| key == name);
-                let found = last(self.name).or_else(|| self.other_names().find_map(last));
-                found.map(|(_, value)| value)
+                let last = |name: &str| {
+                    members
+                        .iter()
+                        .rfind(|(key, _)| key.eq_ignore_ascii_case(name))
+                };
+                self.json_names().find_map(last).map(|(_, value)| value)
             }
             Json::List(_) => Some(parent),
             _ => None,
         }
     }
 
-    /// Names that clients of older versions of the API use for this field in JSON.
-    fn other_names(&self) -> impl Iterator<Item = &'static str> {
+    /// Its name and its alias.
+    pub(super) fn xml_names(&self) -> impl Iterator<Item = &'static str> + Clone + use<> {
+        std::iter::once(self.name).chain(self.alias)
+    }
+
+    /// Its name, and then those that clients of older versions of the API use in JSON.
+    pub(super) fn json_names(&self) -> impl Iterator<Item = &'static str> + Clone + use<> {
         let singular = match self.form {
             Form::Bare(item) => Some(item),
             _ => None,
         };
-        self.alias.into_iter().chain(singular)
+        self.xml_names().chain(singular)
     }
 
     /// Whether this is the one list that a list resource consists of.

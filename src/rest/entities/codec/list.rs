@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::entity::Entity;
 use super::field_spec::{FieldSpec, Form};
 use super::json::{Json, JsonWriter, Node};
+use super::names;
 use super::read::FieldError;
 use super::scalars::{self, Expected};
 use super::schema;
@@ -87,7 +88,7 @@ fn read_text(spec: &FieldSpec, node: &Node) -> Result<String, FieldError> {
     let value = match &node.value {
         // COMPAT(openfire): an item used to be an object with its own name, as in XML.
         Json::Object(members) => match members.as_slice() {
-            [(name, item)] if name == spec.item() => &item.value,
+            [(name, item)] if name.eq_ignore_ascii_case(spec.item()) => &item.value,
             _ => &node.value,
         },
         value => value,
@@ -193,6 +194,8 @@ impl<T: Item> Shape for Option<Vec<T>> {
         let Some(holder) = holder else {
             return Ok(None);
         };
+        names::check_items(spec, holder)?;
+
         let items = holder.children_named(spec.item()).map(T::read_xml_item);
         let items: Vec<T> = items.collect::<Result<_, _>>()?;
         // Without a wrapper an empty list cannot be told from none.
@@ -222,10 +225,16 @@ fn read_list<T: Item>(spec: &FieldSpec, node: &Node) -> Result<Option<Vec<T>>, F
         Json::String(text) if text.is_empty() => Ok(None),
         Json::List(items) => read_items(spec, items).map(Some),
         Json::Object(members) if members.is_empty() => Ok(Some(Vec::new())),
-        Json::Object(members) => match members.iter().rfind(|(key, _)| key == spec.item()) {
-            Some((_, inner)) => read_legacy(spec, inner).map(Some),
-            None => read_one(spec, node).map(Some),
-        },
+        Json::Object(members) => {
+            names::check_legacy_list(spec, members)?;
+            match members
+                .iter()
+                .rfind(|(key, _)| key.eq_ignore_ascii_case(spec.item()))
+            {
+                Some((_, inner)) => read_legacy(spec, inner).map(Some),
+                None => read_one(spec, node).map(Some),
+            }
+        }
         _ => read_one(spec, node).map(Some),
     }
 }

@@ -8,7 +8,8 @@
 //! scalars, date, secret   lenient parsing of values; the date and secret types
 //! field, selection        field values for filters and sort orders; the fields to write
 //! streaming, row          write a list item by item, or as separately encoded rows
-//! strict, partial         the fields of a body that are unknown; those that it has
+//! names, strict           the names in a body that are misspelt; those that are unknown
+//! partial                 the fields that a body has
 //! xml, json               the parsers and writers
 //! read, encoding, escape  their limits and errors, character encodings and escaping
 //! ```
@@ -23,6 +24,7 @@ pub(crate) mod field_spec;
 pub(crate) mod format;
 pub(crate) mod json;
 pub(crate) mod list;
+pub(crate) mod names;
 pub(super) mod partial;
 pub(crate) mod read;
 pub(crate) mod row;

@@ -43,9 +43,11 @@ pub(crate) fn read<E: Entity>(body: &[u8], format: Format) -> Result<PartialEnti
     let mut partial = PartialEntity::default();
     for name in names {
         let mut specs = E::FIELD_SPECS.iter();
-        match specs
-            .find(|field| field.name == name || field.alias == Some(&name) || field.item() == name)
-        {
+        match specs.find(|field| {
+            field
+                .json_names()
+                .any(|known| known.eq_ignore_ascii_case(&name))
+        }) {
             Some(field) => drop(
                 partial
                     .fields

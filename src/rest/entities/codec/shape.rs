@@ -67,7 +67,7 @@ impl<T: Scalar> Shape for Option<T> {
                 let found = parent
                     .attributes
                     .iter()
-                    .rfind(|(name, _)| name == spec.name);
+                    .rfind(|(name, _)| name.eq_ignore_ascii_case(spec.name));
                 (found.map(|(_, value)| value), parent.at)
             }
             _ => {

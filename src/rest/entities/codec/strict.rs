@@ -1,4 +1,4 @@
-//! Finds the fields of a body that reading would ignore.
+//! Refuses every unknown field of a body, for Hearth's own API.
 
 use super::entity::{read_document, read_value};
 use super::field_spec::FieldSpec;
@@ -21,6 +21,10 @@ pub(crate) fn check_fields(
 }
 
 fn check_xml(fields: &[FieldSpec], root: &Element) -> Result<(), FieldError> {
+    if let Some((name, _)) = root.attributes.first() {
+        return Err(unknown(name, root.at));
+    }
+
     for child in &root.children {
         let field = find(fields, &child.name, child.at)?;
         if let Some(other) = child.children.iter().find(|item| item.name != field.item()) {

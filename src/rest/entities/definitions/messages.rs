@@ -46,7 +46,7 @@ fn reject_json_recipients(node: &Node) -> Result<(), FieldError> {
         .iter()
         .try_for_each(|(name, member)| match member.value {
             Json::Null => Ok(()),
-            _ if name == "message" => reject_json_recipients(member),
+            _ if name.eq_ignore_ascii_case("message") => reject_json_recipients(member),
             _ => reject_recipient(name, member.at),
         })
 }

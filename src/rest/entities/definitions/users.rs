@@ -87,7 +87,7 @@ pub enum NewUsers {
 impl Readable for NewUsers {
     fn from_xml(bytes: &[u8], limits: &Limits) -> Result<Self, BadBody> {
         read_document(bytes, limits, |root| {
-            if root.name == "users" {
+            if root.name.eq_ignore_ascii_case("users") {
                 return Ok(Self::many(read_root(root)?));
             }
             read_root(root).map(Self::One)
@@ -112,9 +112,9 @@ impl NewUsers {
 
     fn read(node: &Node) -> Result<Self, FieldError> {
         let is_list = match &node.value {
-            Json::Object(members) => members
-                .iter()
-                .any(|(key, _)| key == "users" || key == "user"),
+            Json::Object(members) => members.iter().any(|(key, _)| {
+                key.eq_ignore_ascii_case("users") || key.eq_ignore_ascii_case("user")
+            }),
             Json::List(_) => true,
             _ => false,
         };

@@ -6,6 +6,7 @@ mod documents;
 mod golden;
 mod golden_rooms;
 mod roundtrip;
+mod spelling;
 mod streaming;
 mod vcards;
 mod writing;

@@ -24,9 +24,27 @@ const NOT_UPDATED: &str = "Could not update the channel";
 #[derive(Parameters)]
 struct Filter {
     /// `public` for listed rooms, which is the default, or `all`.
-    r#type: Option<String>,
+    r#type: RoomType,
     /// Only rooms whose name or natural name contains this.
     search: String,
+}
+
+#[derive(PartialEq)]
+enum RoomType {
+    Public,
+    All,
+}
+
+impl QueryValue for RoomType {
+    const TYPE: ValueType = ValueType::OneOf(&["public", "all"]);
+
+    /// The pipeline has refused other values.
+    fn read(query: &QueryString, name: &str) -> Result<Self> {
+        Ok(match query.get(name) {
+            Some("all") => Self::All,
+            _ => Self::Public,
+        })
+    }
 }
 
 impl Filter {
@@ -34,10 +52,7 @@ impl Filter {
         // A text that is not valid in a room name can still match a natural name.
         let (localpart, text) = (Localpart::parse(&self.search), self.search.to_lowercase());
         move |name, room| {
-            let is_listed = match self.r#type.as_deref() {
-                None | Some("public") => room.settings.public,
-                Some(other) => other == "all",
-            };
+            let is_listed = room.settings.public || self.r#type == RoomType::All;
             let natural_name = room.settings.natural_name.as_deref();
             is_listed
                 && (text.is_empty()
@@ -55,8 +70,7 @@ struct View {
 
 /// List the rooms of a service.
 ///
-/// Sorted by name. `search` is a case-insensitive match on `roomName` and `naturalName`. A `type` other than `public`
-/// or `all` returns an empty list.
+/// Sorted by name. `search` is a case-insensitive match on `roomName` and `naturalName`.
 ///
 /// # Errors
 /// - `ServiceNotFound`

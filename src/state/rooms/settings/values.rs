@@ -85,12 +85,14 @@ impl AllowPm {
         }
     }
 
-    /// Parses a name case-insensitively. COMPAT(openfire): an unknown name means
-    /// [`AllowPm::Anyone`].
-    pub fn from_name(name: &str) -> Self {
+    /// Parses a name case-insensitively. An empty one is the default.
+    pub fn from_name(name: &str) -> Option<Self> {
+        if name.is_empty() {
+            return Some(Self::default());
+        }
+
         Self::ALL
             .into_iter()
             .find(|value| value.as_str().eq_ignore_ascii_case(name))
-            .unwrap_or_default()
     }
 }

@@ -12,8 +12,15 @@ pub struct Node {
     pub value: Json,
 }
 
+/// Compares the values, wherever they are in the text.
+impl PartialEq for Node {
+    fn eq(&self, other: &Self) -> bool {
+        self.value == other.value
+    }
+}
+
 /// A JSON value.
-#[derive(Debug)]
+#[derive(Debug, PartialEq)]
 pub enum Json {
     /// `null`
     Null,

@@ -33,11 +33,22 @@ pub struct Element {
 }
 
 impl Element {
-    /// The plain children called `name`, in order.
+    /// The plain children called `name` in any letter case, in order.
     pub(crate) fn children_named(&self, name: &str) -> impl Iterator<Item = &Element> {
         self.children
             .iter()
-            .filter(move |child| child.plain && child.name == name)
+            .filter(move |child| child.plain && child.name.eq_ignore_ascii_case(name))
+    }
+}
+
+/// Compares the content, wherever it is in the document.
+impl PartialEq for Element {
+    fn eq(&self, other: &Self) -> bool {
+        self.name.eq_ignore_ascii_case(&other.name)
+            && self.attributes == other.attributes
+            && self.is_nil == other.is_nil
+            && self.text == other.text
+            && self.children == other.children
     }
 }
 
