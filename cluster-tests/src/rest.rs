@@ -133,6 +133,15 @@ impl Client {
         self.send(method, path, Some((kind, body.as_bytes())))
     }
 
+    /// Sets a property through Hearth's own API, even if that locks this client out.
+    #[track_caller]
+    pub fn set_property(&self, key: &str, value: &str) {
+        let patch = serde_json::json!({key: value}).to_string();
+        let body = Some(("application/json", patch.as_bytes()));
+        self.absolute("PATCH", "/hearth/v1/properties?confirmLockout=true", body)
+            .assert_status(200);
+    }
+
     /// A request below the base.
     pub fn send(&self, method: &str, path: &str, body: Option<(&str, &[u8])>) -> Response {
         self.absolute(method, &format!("{BASE}{path}"), body)

@@ -138,6 +138,9 @@ pub enum Invalid {
     /// The key of a system property, and a description of its valid values.
     #[error("the value of {0} must be {1}")]
     Setting(&'static str, String),
+    /// Why a system property would not do what its name says.
+    #[error("{0}")]
+    Inapplicable(String),
     #[error("xmpp.domain is read-only, because all stored addresses belong to {0}")]
     ReadOnlyDomain(String),
     #[error("not a subscription: {0}")]

@@ -392,6 +392,8 @@ since! {
     /// The definition of a room can omit fields, which keep their values if a reset would weaken the room, and can have
     /// names that are an account or else a domain.
     resolves_room_writes,
+    /// An atomic change can delete or lock an account, or change its delegated role, so that it is checked for a lockout.
+    guards_last_administrator,
 }
 
 #[cfg(test)]

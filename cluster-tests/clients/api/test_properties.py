@@ -32,12 +32,9 @@ def stored(node, key):
     ("key", "value", "expected"),
     [
         ("register.inband", "yes", "true or false"),
-        ("plugin.restapi.enabled", "flase", "true or false"),
         ("xmpp.client.idle", "5s", "an integer from -1"),
         ("sasl.token-days", "36500", "an integer from 0 to 3650"),
         ("xmpp.upload.file.max", "-1", "an integer from 0"),
-        ("plugin.restapi.httpAuth", "custom", "basic or secret"),
-        ("plugin.restapi.allowedIPs", "127.0.0.1, 10.0.0.300", '"10.0.0.300" is not an IP address'),
         ("admin.authorizedJIDs", "ann", '"ann" is not the JID of a user'),
         ("plugin.search.excludedFields", "Mail", "Username, Name or Email"),
         ("xmpp.upload.url", "http://files.example.org", "https://"),
@@ -54,6 +51,21 @@ def test_an_invalid_value_is_refused_with_the_valid_ones(node, key, value, expec
     assert answer.status_code == 400 and expected in answer.json()["message"], answer.text
     assert key.rstrip(".") in answer.json()["message"]
     assert node.api("GET", PATH).text == before
+
+
+@pytest.mark.parametrize(
+    ("key", "value", "expected"),
+    [
+        ("plugin.restapi.enabled", "flase", "true or false"),
+        ("plugin.restapi.httpAuth", "custom", "basic or secret"),
+        ("plugin.restapi.allowedIPs", "127.0.0.1, 10.0.0.300", '"10.0.0.300" is not an IP address'),
+    ],
+)
+def test_an_invalid_setting_of_the_api_is_refused_with_the_valid_ones(node, key, value, expected):
+    before = node.api("GET", "/properties", own=True).text
+    answer = node.api("PATCH", "/properties", own=True, json={key: value})
+    assert answer.status_code == 400 and expected in answer.json()["message"] and key in answer.json()["message"], answer.text
+    assert node.api("GET", "/properties", own=True).text == before
 
 
 @pytest.mark.smoke

@@ -84,9 +84,9 @@ def text(answer):
 
 
 def stored(node, key):
-    """The value of a property that is listed only while it is stored."""
-    answer = node.api("GET", f"/system/properties/{key}")
-    return {name.lstrip("@"): value for name, value in answer.json().items()}["value"] if answer.ok else None
+    """The value of a property, or None if it is not stored."""
+    answer = node.api("GET", f"/properties/{key}", own=True)
+    return answer.json()["value"] if answer.ok and answer.json()["stored"] else None
 
 
 def audit(node):

@@ -53,7 +53,14 @@ EXCEPTIONS = [
     Excepted("GET /cluster/incidents", "?range, ?startTime, ?endTime", NEVER_ACCEPTED, "a healthy node has no incidents to select from"),
     Excepted("POST /import", "?assumeNew", IGNORED, "it matters only after the audit entries of an earlier import have expired"),
     Excepted("POST /import", "?id, ?before", NEVER_ACCEPTED, "they identify the messages of an import in several requests, and the sample has none"),
-    Excepted("POST /manifest", "?confirmLockout", IGNORED, "these tests must not be locked out; in-process/src/manifests.rs tries it"),
+    Excepted(
+        "POST /manifest, POST /jobs, POST /users, POST /users/{username}/erasure, PUT /users/{username}/rights, DELETE /users/{username}/rights, "
+        "PUT /groups/{groupName}, PATCH /groups/{groupName}, DELETE /groups/{groupName}, PATCH /properties, DELETE /properties/{propertyKey}, "
+        "DELETE /keys/{name}",
+        "?confirmLockout",
+        IGNORED,
+        "these tests must not be locked out; in-process/src/admin_lockout.rs tries it",
+    ),
     Excepted("hearth manifest apply", "--yes", IGNORED, "without --prune, the sample deletes nothing", beside=("",)),
     Excepted("POST /jobs", "?onError", IGNORED, "no row of the CSV sample fails", beside=("Content-Type=text/csv ?absent",)),
     Excepted("hearth certificate set", "--allow-plain-http", IGNORED, "it matters only for a node on another machine"),

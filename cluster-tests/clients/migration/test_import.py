@@ -33,6 +33,10 @@ def warned(found):
     return {what for note in found["notTakenOver"] if note.get("warning") for what in note["what"]}
 
 
+def undecided(found):
+    return {what for note in found["decideFirst"] for what in note["what"]}
+
+
 def report(path, *arguments):
     status, out, error = run_import("--check", "--json", path, *(arguments or SECURITY))
     assert out, error
@@ -50,8 +54,8 @@ def folders(tmp_path_factory):
 def moved():
     """A cluster into which the company has moved, through its first node."""
     nodes = start_cluster(2)
-    status, out, error = run_import(DUMP, *SECURITY, url=nodes[0].url)
-    assert status == 0 and AUTH in error and ROOMS in error, out + error
+    status, out, error = run_import("--yes", DUMP, *SECURITY, url=nodes[0].url)
+    assert status == 0 and ROOMS in error, out + error
     yield nodes
     for node in nodes:
         assert node.stop() == 0, "".join(node.log)
@@ -59,7 +63,7 @@ def moved():
 
 def test_all_kinds_of_dumps_say_the_same(folders):
     status, first = report(DUMP)
-    assert status == 0 and warned(first) == {AUTH, ROOMS}
+    assert (status, undecided(first), warned(first)) == (1, {AUTH}, {ROOMS})
     assert first["domain"] == DOMAIN
     counts = first["counts"]
     assert counts["accounts"] == EXPECTED["counts"]["users"]
@@ -72,10 +76,10 @@ def test_all_kinds_of_dumps_say_the_same(folders):
     assert "yet" not in json.dumps(first["notTakenOver"])
     others = ("pg_dump-inserts", "mysqldump", "mysqldump-complete-insert")
     for path in [*(DATA / f"openfire-{name}.sql.gz" for name in others), folders / "hsqldb"]:
-        assert report(path) == (0, first), path
+        assert report(path) == (1, first), path
     for name in ("openfire-4.2-pg_dump.sql.gz", "openfire-5.2-pg_dump.sql.gz"):
         status, other = report(DATA / name)
-        assert status == 0 and warned(other) == {AUTH, CHATS if "4.2" in name else ROOMS}, name
+        assert (status, undecided(other), warned(other)) == (1, {AUTH}, {CHATS if "4.2" in name else ROOMS}), name
         assert other["passwords"] == first["passwords"], name
         assert other["counts"]["accounts"] == counts["accounts"]
 
@@ -84,8 +88,8 @@ def test_what_has_to_be_decided_comes_first(folders):
     status, accounts_in_ldap = report(DATA / "openfire-ldap-pg_dump.sql.gz")
     assert status == 1 and "ldap.adminPassword" in json.dumps(accounts_in_ldap["decideFirst"])
     status, fresh = report(folders / "new-installation", "--security-xml", folders / "new-installation/conf/security.xml")
-    assert status == 0 and warned(fresh) == {AUTH, CHATS} and fresh["passwords"]["readable"] == 1
-    assert warned(report(folders / "hsqldb-copied-while-running")[1]) == {AUTH, CHATS}
+    assert (status, undecided(fresh), warned(fresh)) == (1, {AUTH}, {CHATS}) and fresh["passwords"]["readable"] == 1
+    assert warned(report(folders / "hsqldb-copied-while-running")[1]) == {CHATS}
 
 
 def test_a_file_that_cannot_be_read_names_its_cause(tmp_path):
@@ -256,11 +260,11 @@ def test_what_was_published_is_there_with_its_time(moved):
 
 @pytest.mark.smoke
 def test_a_second_import_changes_nothing(moved):
-    status, out, error = run_import("--check", "--against-cluster", DUMP, *SECURITY, url=moved[1].url)
+    status, out, error = run_import("--check", "--against-cluster", "--api-access", DUMP, *SECURITY, url=moved[1].url)
     assert status == 0, out + error
     before = moved[0].api("GET", "/users/carol").json()
     status, out, error = run_import("--yes", "--json", DUMP, *SECURITY, url=moved[1].url)
-    assert status == 0 and warned(json.loads(out)) == {AUTH, ROOMS}, error
+    assert status == 0 and warned(json.loads(out)) == {ROOMS}, error
     for kind, done in json.loads(out)["kinds"].items():
         assert done["new"] == done["replaced"] == done["refused"] == done["removed"] == 0, (kind, done)
     assert moved[0].api("GET", "/users/carol").json() == before

@@ -199,7 +199,10 @@ def test_rows_about_users_and_groups_of_the_directory_are_applied(slapd, trustin
         ("xmpp.client.login.allowed", "10.0.0.*", "", True),
         ("xmpp.client.cert.policy", "needed", "disabled", True),
         ("xmpp.client.cert.policy", "wanted", "disabled", False),
-        ("plugin.restapi.allowedIPs", "192.0.2.1", "", False),
+        ("plugin.restapi.allowedIPs", "192.0.2.1", "", True),
+        ("plugin.restapi.httpAuth", "secret", "basic", True),
+        ("plugin.restapi.enabled", "false", "true", True),
+        ("plugin.userservice.allowedIPs", "192.0.2.1", "", True),
         ("plugin.search.groupOnly", "true", "false", True),
         ("xmpp.socket.plain.port", "15222", "5222", False),
         ("xmpp.offline.type", "bounce", "store", False),
@@ -215,6 +218,14 @@ def test_settings_that_hearth_does_not_honour_stop_the_import_only_if_they_restr
     assert (decisions(dump), warnings(dump)) == (({key}, set()) if stops else (set(), {key}))
     dump = write_dump(tmp_path, {**base, key: harmless})
     assert not decisions(dump) and not warnings(dump)
+
+
+def test_an_import_applies_a_restriction_or_leaves_it_out(empty, tmp_path):
+    dump = write_dump(tmp_path, {"plugin.userservice.enabled": "false", "xmpp.client.login.allowed": "192.0.2.1"}, ofuser=[ADMIN])
+    assert run(empty, dump, "--yes")["properties"]["refused"] == 0
+
+    stored = empty.api("GET", "/properties", own=True).json()
+    assert stored["plugin.userservice.enabled"] == "false" and "xmpp.client.login.allowed" not in stored
 
 
 def test_room_creation_rules_of_further_services_are_decisions(tmp_path):

@@ -218,8 +218,7 @@ def test_a_manifest_that_was_just_applied_has_nothing_to_prune(company):
     manifest(company, "apply", text, check=True)
     assert company.api("GET", "/system/properties/xmpp.client.idle").json()["value"] == "600000"
 
-    for key, value in {"ldap.baseDN": "dc=example,dc=org", "plugin.restapi.allowedIPs": "127.0.0.1"}.items():
-        assert company.api("POST", "/system/properties", json={"key": key, "value": value}).ok
+    assert company.api("PATCH", "/properties", own=True, json={"ldap.baseDN": "dc=example,dc=org", "plugin.restapi.allowedIPs": "127.0.0.1"}).ok
     pruned = manifest(company, "diff", text, "--prune").stdout.splitlines()
     assert pruned == ["- property lamp", '    - value: "on"', "- property lamp.color", '    - value: "007"']
 
@@ -251,7 +250,7 @@ def test_values_are_read_as_people_write_them_and_an_export_has_no_credentials(e
     assert manifest(node, "diff", exported).stdout == "~ room open\n    - password: (secret)\n"
 
 
-def test_a_terminal_asks_before_a_lockout_and_a_pipeline_warns(empty, tmp_path):
+def test_a_terminal_asks_before_a_lockout_and_a_script_needs_an_option(empty, tmp_path):
     node, text = empty(), f"properties: {{admin.authorizedJIDs: nobody@{DOMAIN}}}\n"
     install_hearth(tmp_path)
     (tmp_path / "chat.yaml").write_text(text)
@@ -267,8 +266,18 @@ def test_a_terminal_asks_before_a_lockout_and_a_pipeline_warns(empty, tmp_path):
     assert at_terminal("user lock admin", b"y\n") == 0
 
     cli_output(node, "user", "unlock", "admin")
-    for action in ("diff", "apply"):
-        assert "warning: this change leaves no administrator" in manifest(node, action, text).stderr
+    assert "warning: this change leaves no administrator" in manifest(node, "diff", text).stderr
+    for refused in (
+        manifest(node, "apply", text, "--yes"),
+        run_cli(node, "user", "delete", "admin", "--confirm=admin"),
+        run_cli(node, "user", "lock", "admin", via="url"),
+        run_cli(node, "property", "delete", "admin.authorizedJIDs", "--yes"),
+    ):
+        assert refused.returncode == 6 and "add --confirm-lockout" in refused.stderr, refused
+
+    cli_output(node, "user", "lock", "admin", "--confirm-lockout")
+    cli_output(node, "user", "unlock", "admin")
+    manifest(node, "apply", text, "--confirm-lockout", check=True)
     assert manifest(node, "diff", text).returncode == 0
 
 

@@ -162,8 +162,7 @@ def prepare_backup(node, home):
 
 
 def prepare_lockout(node, home):
-    for key, value in {"allowedIPs": "127.0.0.1", "httpAuth": "secret"}.items():
-        assert node.api("POST", "/system/properties", json={"key": f"plugin.restapi.{key}", "value": value}).status_code == 201
+    assert node.api("PATCH", "/properties", own=True, json={"plugin.restapi.allowedIPs": "127.0.0.1", "plugin.restapi.httpAuth": "secret"}).ok
 
 
 def prepare_mira(node, home):

@@ -79,7 +79,7 @@ def test_a_service_creates_no_store_without_a_domain():
     assert run_cli(node, "property", "get", "xmpp.domain").stdout == "example.net\n"
 
     typo = run_cli(node, "property", "set", "xmpp.client.idel", "5")
-    assert typo.returncode == 0 and "did you mean xmpp.client.idle?" in typo.stderr, typo
+    assert typo.returncode == 1 and "did you mean xmpp.client.idle?" in typo.stderr, typo
     assert "warning" not in run_cli(node, "property", "set", "billing.rate", "5").stderr
     assert [run_cli(node, "user", "list", f"--json={field}").returncode for field in ("email", "nope")] == [0, 2]
     assert json.loads(run_cli(node, "health", "--json", via="url").stdout) == {"healthy": True, "error": None}

@@ -10,6 +10,7 @@
 )]
 
 mod access;
+mod admin_lockout;
 mod affiliation_lists;
 mod backup_followers;
 mod catch_up;
@@ -31,6 +32,7 @@ mod optional_bodies;
 mod password_changes;
 mod patches;
 mod privacy_lists;
+mod restrictions;
 mod retraction;
 mod roles;
 mod room_writes;

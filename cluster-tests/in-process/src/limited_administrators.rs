@@ -312,9 +312,9 @@ fn a_limited_administrator_cannot_lift_the_limits() {
             property("admin.authorizedJIDs", &jid(name)),
         ),
         (
-            "POST",
-            properties.clone(),
-            property("plugin.restapi.secret", "known to me, and long"),
+            "PATCH",
+            own("/properties"),
+            json!({"plugin.restapi.secret": "known to me, and long"}),
         ),
         (
             "POST",

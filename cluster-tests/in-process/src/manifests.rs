@@ -234,7 +234,7 @@ fn an_administrator_who_renames_their_group_keeps_their_role_and_their_console_l
 }
 
 #[test]
-fn a_lockout_needs_a_confirmation_and_a_released_endpoint_warns_of_it() {
+fn a_lockout_needs_a_confirmation() {
     for config in BOTH_FORMATS {
         let node = company(config);
         let leave = json!({"groups": {"New": {}, "Admins": {"members": {"bob": null}}}});
@@ -255,17 +255,10 @@ fn a_lockout_needs_a_confirmation_and_a_released_endpoint_warns_of_it() {
         );
 
         let patch = json!({"members": {"bob": null}});
-        as_bob(&node)
-            .header("Prefer", "lockout=refuse")
-            .patch("/groups/Admins", patch.clone())
-            .fails(LOCKOUT);
-        let response = as_bob(&node)
-            .query("dryRun", true)
-            .patch("/groups/Admins", patch);
+        let error = as_bob(&node).patch("/groups/Admins", patch).fails(LOCKOUT);
         assert!(
-            response
-                .header("warning")
-                .unwrap()
+            error["message"]
+                .str()
                 .contains("your own administrative access")
         );
 

@@ -211,12 +211,7 @@ fn the_page_is_restricted_to_the_allowed_addresses_of_the_api() {
     );
     assert_eq!(page("POST").header("allow"), Some("GET,HEAD"));
     node.client()
-        .body(
-            "POST",
-            "/system/properties",
-            r#"{"key":"plugin.restapi.allowedIPs","value":"192.0.2.1"}"#,
-        )
-        .assert_status(201);
+        .set_property("plugin.restapi.allowedIPs", "192.0.2.1");
     page("GET").assert_error(401, "NotAuthorizedException", "Unauthorized", "/metrics");
 }
 

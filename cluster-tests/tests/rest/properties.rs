@@ -1,6 +1,6 @@
 //! System properties.
 
-use cluster_tests::{Node, node::SECRET, rest::Client};
+use cluster_tests::{Node, rest::Client};
 
 use crate::PROLOG;
 
@@ -276,9 +276,8 @@ fn the_list_has_the_effective_values_in_order() {
     assert_eq!(value("xmpp.client.idle").unwrap(), "360000");
     assert_eq!(value("update.frequency").unwrap(), "48");
     assert_eq!(value("xmpp.domain").unwrap(), "example.org");
-    assert_eq!(value("plugin.restapi.enabled").unwrap(), "true");
     assert!(value("sasl.realm").unwrap().is_null());
-    assert_eq!(value("plugin.restapi.httpAuth"), None);
+    assert_eq!(value("ldap.host"), None);
     // For a boolean every text but `true` is false, whatever the default.
     assert_eq!(value("httpbind.CSP.enabled").unwrap(), "false");
     assert!(
@@ -329,23 +328,21 @@ fn the_list_has_the_effective_values_in_order() {
 fn secrets_are_masked_and_the_mask_is_refused_as_a_value() {
     let node = Node::start();
     let client = node.client().json();
+    client.set_property("xmpp.relay.secret", "sesame");
     client
-        .get("/system/properties/plugin.restapi.secret")
-        .assert_body(&json("plugin.restapi.secret", "***"));
+        .get("/system/properties/xmpp.relay.secret")
+        .assert_body(&json("xmpp.relay.secret", "***"));
     let listed = client.get(PATH).text();
-    assert!(
-        listed.contains(r#"{"key":"plugin.restapi.secret","value":"***"}"#)
-            && !listed.contains(SECRET)
-    );
+    assert!(listed.contains(&json("xmpp.relay.secret", "***")) && !listed.contains("sesame"));
     let refusal =
-        "plugin.restapi.secret cannot be set to the mask that hides its value; send the real value";
+        "xmpp.relay.secret cannot be set to the mask that hides its value; send the real value";
     client
-        .body("POST", PATH, &json("plugin.restapi.secret", "***"))
+        .body("POST", PATH, &json("xmpp.relay.secret", "***"))
         .assert_error(
             400,
             "IllegalArgumentException",
             refusal,
-            "plugin.restapi.secret",
+            "xmpp.relay.secret",
         );
     client
         .body("POST", PATH, &json("lamp", "***"))
@@ -358,11 +355,11 @@ fn secrets_are_masked_and_the_mask_is_refused_as_a_value() {
         .assert_body(&json("mail.smtp.Password", "***"));
     assert!(!client.get("/logs/security").text().contains("hunter2"));
     let clear = Node::configured("[rest]\nmask_secrets = false\n");
-    clear
-        .client()
-        .json()
-        .get("/system/properties/plugin.restapi.secret")
-        .assert_body(&json("plugin.restapi.secret", SECRET));
+    let client = clear.client().json();
+    client.set_property("xmpp.relay.secret", "sesame");
+    client
+        .get("/system/properties/xmpp.relay.secret")
+        .assert_body(&json("xmpp.relay.secret", "sesame"));
 }
 
 #[test]
@@ -374,15 +371,15 @@ fn the_secret_is_never_empty() {
             .json()
             .basic("admin", cluster_tests::node::PASSWORD),
     );
-    client
-        .body("POST", PATH, &json("plugin.restapi.secret", "other-secret"))
-        .assert_status(201);
+    let own_path = "/hearth/v1/properties/plugin.restapi.secret";
+    let stored = || admin.absolute("GET", own_path, None).value()["value"].clone();
+    client.set_property("plugin.restapi.secret", "other-secret");
     assert_eq!(client.get(PATH).status, 401);
     let other = node
         .anonymous_client()
         .header("Authorization", "other-secret");
     other
-        .delete("/system/properties/plugin.restapi.secret")
+        .absolute("DELETE", &format!("{own_path}?recursive=true"), None)
         .assert_status(200);
     for offered in ["other-secret", "", " ", "***"] {
         assert_eq!(
@@ -394,19 +391,9 @@ fn the_secret_is_never_empty() {
             "{offered:?}"
         );
     }
-    admin
-        .get("/system/properties/plugin.restapi.secret")
-        .assert_body(&json("plugin.restapi.secret", "***"));
-    admin
-        .body(
-            "PUT",
-            "/system/properties/plugin.restapi.secret",
-            &json("plugin.restapi.secret", ""),
-        )
-        .assert_status(200);
-    admin
-        .get("/system/properties/plugin.restapi.secret")
-        .assert_body(&json("plugin.restapi.secret", "***"));
+    assert_eq!(stored(), "***");
+    admin.set_property("plugin.restapi.secret", "");
+    assert_eq!(stored(), "***");
     assert_eq!(
         node.anonymous_client()
             .header("Authorization", "")
@@ -425,13 +412,7 @@ fn dynamic_properties_take_effect_at_once() {
             .json()
             .basic("admin", cluster_tests::node::PASSWORD),
     );
-    let set = |key: &str, value: &str| {
-        assert_eq!(
-            admin.body("POST", PATH, &json(key, value)).status,
-            201,
-            "{key}"
-        )
-    };
+    let set = |key: &str, value: &str| admin.set_property(key, value);
     set("plugin.restapi.httpAuth", "basic");
     assert_eq!(
         (client.get(PATH).status, admin.get(PATH).status),

@@ -232,13 +232,7 @@ fn access_can_be_restored_at_a_start() {
     ];
     for (key, value) in mistakes {
         let node = Node::start_on(dir.path());
-        node.client()
-            .body(
-                "POST",
-                "/system/properties",
-                &format!(r#"{{"key":"{key}","value":"{value}"}}"#),
-            )
-            .assert_status(201);
+        node.client().set_property(key, value);
         assert!(
             matches!(node.client().get("/users").status, 401 | 403),
             "{key} blocks access"
@@ -265,16 +259,7 @@ fn access_can_be_restored_at_a_start() {
             "it is in the audit log"
         );
         assert!(!node.log().contains("found-again-0123"));
-        client
-            .body(
-                "PUT",
-                "/system/properties/plugin.restapi.secret",
-                &format!(
-                    r#"{{"key":"plugin.restapi.secret","value":"{}"}}"#,
-                    node::SECRET
-                ),
-            )
-            .assert_status(200);
+        client.set_property("plugin.restapi.secret", node::SECRET);
         assert!(node.stop().success());
     }
     assert_eq!(

@@ -110,8 +110,7 @@ fn names_of_destroyed_rooms_can_be_reserved() {
 fn creating_missing_services_can_be_disabled() {
     let node = Node::start();
     let client = node.client();
-    set(
-        &client,
+    client.set_property(
         "plugin.restapi.muc.create-missing-services.enabled",
         "false",
     );

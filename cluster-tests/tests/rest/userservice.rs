@@ -152,18 +152,7 @@ fn it_can_be_disabled() {
 #[test]
 fn properties_enable_it_and_restrict_its_callers() {
     let node = Node::start();
-    let set = |key: &str, value: &str| {
-        let body = format!("<property key=\"{key}\" value=\"{value}\"/>");
-        let path = format!("/system/properties/{key}");
-        assert!(
-            node.client().body("PUT", &path, &body).status < 300
-                || node
-                    .client()
-                    .body("POST", "/system/properties", &body)
-                    .status
-                    < 300
-        );
-    };
+    let set = |key: &str, value: &str| node.client().set_property(key, value);
     set("plugin.userservice.enabled", "false");
     let response = node.anonymous_client().absolute(
         "GET",

@@ -49,7 +49,7 @@ pub(crate) fn confirm_lockout(call: &Call, page: &str, lockout: AdminLockout) ->
         ),
         AdminLockout::NoAdministrator => (
             "Leave no administrator",
-            "After this change, no administrator can log in. You would need the API secret, or a node's local socket, to appoint one.",
+            "After this change, no administrator has a login that is known to work. Single sign-on counts only for an administrator who has used it, and not while its settings change. You may need the API secret, or a node's local socket, to get back in.",
         ),
     };
 

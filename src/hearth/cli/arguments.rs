@@ -17,6 +17,7 @@ use super::verb::{BodySource, ConfirmPolicy, Override, Verb};
 pub(crate) const FILE: &str = "-file";
 pub(crate) const YES: &str = "-yes";
 pub(crate) const CONFIRM: &str = "-confirm";
+pub(crate) const CONFIRM_LOCKOUT: &str = "-confirm-lockout";
 pub(crate) const DRY_RUN: &str = "-try";
 
 pub(crate) const SINCE: Override = ("?startTime", |arg| time(arg.long("since"), "after"));
@@ -41,6 +42,12 @@ impl Verb {
         )
     }
 
+    /// Whether one of its requests can lock the user or all administrators out.
+    pub(crate) fn can_lock_out(&self) -> bool {
+        let mut endpoints = self.also.iter().chain([&self.endpoint]);
+        endpoints.any(|endpoint| endpoint.can_lock_out)
+    }
+
     /// The ids of the positional arguments, in order.
     pub(crate) fn positional(&self) -> Vec<&'static str> {
         let parts = self.endpoint.path.split('/');
@@ -55,7 +62,8 @@ impl Verb {
             .about(self.about)
             .args(self.derived_arguments())
             .args((self.more)())
-            .args(self.endpoint.supports_dry_run.then(dry_run));
+            .args(self.endpoint.supports_dry_run.then(dry_run))
+            .args(self.can_lock_out().then(confirm_lockout));
         match self.care {
             ConfirmPolicy::None => command,
             ConfirmPolicy::Ask | ConfirmPolicy::AskOnTerminal => command.arg(yes()),
@@ -257,6 +265,13 @@ fn dry_run() -> Arg {
         .long("dry-run")
         .action(ArgAction::SetTrue)
         .help("Validate the request without changing anything")
+}
+
+fn confirm_lockout() -> Arg {
+    Arg::new(CONFIRM_LOCKOUT)
+        .long("confirm-lockout")
+        .action(ArgAction::SetTrue)
+        .help("Make the change even if it locks you or all administrators out")
 }
 
 fn yes() -> Arg {

@@ -5,10 +5,12 @@
 use std::fs::File;
 use std::io::{self, BufRead, IsTerminal, Read, Write};
 use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
 
-use super::Failure;
+use super::{Failure, Status, refusal};
 
 /// The maximum size of an input file, in bytes.
 const MAX_FILE_SIZE: u64 = 256 << 20;
@@ -42,16 +44,46 @@ pub(crate) fn confirm(question: &str) -> Result<(), Failure> {
     }
 }
 
-/// Asks whether to make a change that a node has refused as a lockout.
-///
-/// # Errors
-/// The user declines.
-pub(crate) fn confirm_lockout(refusal: &Failure) -> Result<(), Failure> {
-    let text = refusal.to_string();
-    let reason = text
-        .split_once(": ")
-        .map_or(text.as_str(), |(_, reason)| reason);
-    confirm(&format!("hearth: {reason}. Make it anyway"))
+/// Whether the user accepts a change that locks them or all administrators out. One answer holds for the whole command.
+#[derive(Clone)]
+pub(crate) struct LockoutConsent {
+    is_given: Arc<AtomicBool>,
+    may_ask: bool,
+}
+
+impl LockoutConsent {
+    /// `is_given` stands for `--confirm-lockout`. A dry run asks nothing.
+    pub(crate) fn new(is_given: bool, is_dry_run: bool) -> Self {
+        Self {
+            is_given: Arc::new(AtomicBool::new(is_given)),
+            may_ask: is_interactive() && !is_dry_run,
+        }
+    }
+
+    /// Decides whether to make a change that a node has refused as a lockout.
+    ///
+    /// # Errors
+    /// The user declines, or cannot be asked.
+    pub(crate) fn obtain(&self, refused: &Failure) -> Result<(), Failure> {
+        if self.is_given.load(Ordering::Relaxed) {
+            return Ok(());
+        }
+
+        // The node's message has its own advice, which is for callers of the API.
+        let text = refused.to_string();
+        let message = text
+            .split_once(": ")
+            .map_or(text.as_str(), |(_, message)| message);
+        let reason = message.split("; ").next().unwrap_or(message);
+        if !self.may_ask {
+            let text = format!("{reason}; if that is intended, add --confirm-lockout");
+            return Err(refusal(Status::Conflict, text));
+        }
+
+        confirm(&format!("hearth: {reason}. Make it anyway"))?;
+        self.is_given.store(true, Ordering::Relaxed);
+        Ok(())
+    }
 }
 
 /// Prompts for a secret without echoing it. `option` is the one that reads it from a file instead.

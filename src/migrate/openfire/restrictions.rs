@@ -2,12 +2,12 @@
 //! could lock out its operator, delete messages or change what is recorded. Each is reported until the
 //! cluster has the property: as a decision if imported accounts would escape it, or else as a warning.
 
+use hearth_service::properties::restrictions::When::{self, IsNot, Set};
+use hearth_service::properties::restrictions::{OFF, ON};
 use hearth_state::properties::ARCHIVE_MAX_AGE;
 
 use super::Openfire;
 use super::defaults::{AUTOMATIC_RULES, CHAT_ARCHIVING, METADATA_ARCHIVING, ROOM_ARCHIVING};
-use super::unsupported::When::{self, IsNot, Set};
-use super::unsupported::{OFF, ON};
 use crate::api_access::API_ACCESS_PROPERTIES;
 use crate::report::Remedy;
 use crate::report::Severity::{self, Decision, Warning};
@@ -19,19 +19,19 @@ const NOT_APPLIED: [(&str, When, Severity, &str); 7] = [
     (
         "plugin.restapi.allowedIPs",
         Set,
-        Warning,
+        Decision,
         "is not applied, so the API admits every address: set this property in Hearth, or import with --api-access",
     ),
     (
         "plugin.restapi.httpAuth",
         IsNot("basic"),
-        Warning,
-        "is not applied, so the API also accepts the passwords of administrators: set this property to secret in Hearth to refuse them",
+        Decision,
+        "is not applied, so the API also accepts the passwords of administrators: set this property to secret in Hearth, or import with --api-access",
     ),
     (
         API_ENABLED,
         OFF,
-        Warning,
+        Decision,
         "is not applied, so the API is on: set this property to false in Hearth, or import with --api-access",
     ),
     (

@@ -4,7 +4,8 @@ use hearth_base::jid::{BareJid, Domain};
 use hearth_base::userref::user_reference;
 use hearth_service::import::line::{Directory, Line, Property};
 use hearth_service::properties::{
-    LDAP_ADMIN_PASSWORD, LDAP_ALLOW_PLAINTEXT, LDAP_GROUP_NAME, LDAP_VCARD,
+    LDAP_ADMIN_PASSWORD, LDAP_ALLOW_PLAINTEXT, LDAP_GROUP_NAME, LDAP_VCARD, USER_SERVICE_ENABLED,
+    check_applicable,
 };
 use hearth_state::properties::{
     ADMIN_GROUP, ADMINS, MAX_KEY_CHARS, MAX_VALUE_CHARS, canonical_key,
@@ -176,6 +177,11 @@ impl Openfire {
             return None;
         }
 
+        if let Err(reason) = check_applicable(canonical_key(&key), &value) {
+            self.report.lose("ofproperty", 1, key, reason.to_string());
+            return None;
+        }
+
         // The point of --api-access is to keep the old secret, so these overwrite the cluster's values.
         let replaces = API_ACCESS_PROPERTIES.contains(&key.as_str());
         Some(Property {
@@ -198,6 +204,8 @@ impl Openfire {
     fn skip_reason(&self, key: &str) -> Option<&'static str> {
         if API_ACCESS_PROPERTIES.contains(&key) {
             (!self.options.api_access).then_some("imported only with --api-access")
+        } else if key == USER_SERVICE_ENABLED.key {
+            None
         } else if key.starts_with(DIRECTORY) {
             (!self.used_directory_setting(key))
                 .then_some("an LDAP setting that Openfire did not use")

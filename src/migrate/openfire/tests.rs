@@ -506,12 +506,11 @@ fn valid_damaged_and_orphaned_rows_add_up_in_every_table_and_part() {
 }
 
 #[test]
-fn defaults_api_access_and_the_archive_policy_are_warnings() {
+fn defaults_and_the_archive_policy_are_warnings() {
     let (chats, rooms) = (
         "conversation.messageArchiving",
         "conversation.roomArchiving",
     );
-    let addresses = "plugin.restapi.allowedIPs";
     for (more, expected) in [
         (("ofversion", "other\t1"), vec![chats]),
         (("ofversion", "monitoring\t9"), vec![rooms, chats]),
@@ -523,10 +522,6 @@ fn defaults_api_access_and_the_archive_policy_are_warnings() {
         (
             ("ofproperty", "conversation.messageArchiving\tfalse"),
             vec![],
-        ),
-        (
-            ("ofproperty", "plugin.restapi.allowedIPs\t192.0.2.1"),
-            vec![addresses, chats],
         ),
     ] {
         let file = write_dump(&[more]);

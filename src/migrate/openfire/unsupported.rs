@@ -4,40 +4,27 @@
 use std::net::IpAddr;
 
 use hearth_service::import::line::{Line, Property};
+use hearth_service::properties::restrictions::When::{self, Is, IsNot, Set};
+use hearth_service::properties::restrictions::{
+    CLIENT_CERTIFICATES, MECHANISMS, OFF, ON, RESTRICTIONS, SUBSCRIPTIONS,
+};
 use hearth_service::properties::{
     ALL, CORS_ORIGINS, GUESTS_ENABLED, LDAP_ALLOW_PLAINTEXT, LDAP_START_TLS, PASSWORD_CHANGE,
     REGISTRATION, is_origin,
 };
 
 use super::{Openfire, components, federation};
+use crate::api_access::API_ACCESS_PROPERTIES;
 use crate::report::{Remedy, Severity};
 
-/// The values of a setting that make a difference.
-#[derive(Clone, Copy)]
-pub(super) enum When {
-    Set,
-    Is(&'static str),
-    IsNot(&'static str),
-}
-
-use When::{Is, IsNot, Set};
-
-pub(super) const ON: When = Is("true");
-pub(super) const OFF: When = Is("false");
-
-const MECHANISMS: &str = "Hearth offers PLAIN and SCRAM regardless of this setting, and has no Kerberos (GSSAPI) single sign-on: every user needs a password";
-const ADDRESSES: &str = "Hearth does not restrict logins by IP address: use a firewall";
-const HTTP_ADDRESSES: &str =
-    "is not imported: restrict addresses with plugin.restapi.allowedIPs, or with a firewall";
 const LISTENERS: &str = "Hearth's listeners are configured in the [xmpp] section of hearth.toml";
 pub(super) const WEB_LISTENERS: &str = "Hearth opens ports for BOSH, such as 7070 and 7443, only if [web] listen or tls_listen is set in hearth.toml; of the httpbind properties, only httpbind.enabled and httpbind.CORS.* take effect";
 const OFFLINE: &str = "Hearth always stores messages for offline users";
 const ROOM_ARCHIVES: &str = "Hearth archives the messages of every room whose logEnabled is set: turn it off for the rooms that must not be archived";
-const FILTERS: &str = "Hearth does not filter messages";
 
-/// A property (with those below it), the values that matter, and what is different in Hearth.
+/// A property (with those below it), the values that matter, and what is different in Hearth. A value that is one of the
+/// [`RESTRICTIONS`] is reported as that.
 const UNSUPPORTED: &[(&str, When, &str)] = &[
-    ("sasl.mechs", Set, MECHANISMS),
     ("sasl.gssapi.config", Set, MECHANISMS),
     (
         "xmpp.auth.iqauth",
@@ -54,17 +41,6 @@ const UNSUPPORTED: &[(&str, When, &str)] = &[
         Set,
         "Hearth has no authorization policies: users log in only as themselves",
     ),
-    ("xmpp.client.login.allowed", Set, ADDRESSES),
-    ("xmpp.client.login.blocked", Set, ADDRESSES),
-    ("xmpp.client.login.allowedAnonym", Set, ADDRESSES),
-    ("adminConsole.access.ip-allowlist", Set, HTTP_ADDRESSES),
-    ("adminConsole.access.ip-blocklist", Set, HTTP_ADDRESSES),
-    ("plugin.userservice.allowedIPs", Set, HTTP_ADDRESSES),
-    (
-        "xmpp.muc.allowpm.blockall",
-        ON,
-        "has no effect: each room's allowPM decides about private messages",
-    ),
     (
         "xmpp.offline.autoclean.enabled",
         ON,
@@ -73,7 +49,7 @@ const UNSUPPORTED: &[(&str, When, &str)] = &[
     (
         "xmpp.client.cert.policy",
         IsNot("disabled"),
-        "Hearth neither requires nor accepts client certificates",
+        CLIENT_CERTIFICATES,
     ),
     (
         "xmpp.client.tls.policy",
@@ -117,16 +93,6 @@ const UNSUPPORTED: &[(&str, When, &str)] = &[
         ON,
         "Hearth has no file transfer proxy (XEP-0065): clients must use HTTP upload",
     ),
-    (
-        "xmpp.client.roster.active",
-        OFF,
-        "users can always edit their rosters in Hearth",
-    ),
-    (
-        "xmpp.privateStorageEnabled",
-        OFF,
-        "private XML storage (XEP-0049) is always on in Hearth",
-    ),
     ("xmpp.offline.type", Is("bounce"), OFFLINE),
     ("xmpp.offline.type", Is("drop"), OFFLINE),
     (
@@ -141,26 +107,11 @@ const UNSUPPORTED: &[(&str, When, &str)] = &[
         IsNot("0"),
         "users can retrieve all their archived messages in Hearth, until conversation.maxAge, or else archive_days in hearth.toml, deletes them",
     ),
-    (
-        "clients.allowed",
-        IsNot("all"),
-        "Hearth does not restrict which client software can log in",
-    ),
-    ("plugin.contentFilter.patterns.enabled", ON, FILTERS),
-    (
-        "plugin.subscription.type",
-        IsNot("disabled"),
-        "Hearth does not answer subscription requests automatically: use shared groups",
-    ),
+    ("plugin.subscription.type", IsNot("disabled"), SUBSCRIPTIONS),
     (
         "registration.group.enabled",
         ON,
         "Hearth does not add new accounts to a group",
-    ),
-    (
-        "ldap.findUsersFromGroupsEnabled",
-        ON,
-        "Hearth lets every user who matches ldap.searchFilter log in, not only group members: add a memberOf condition to that filter",
     ),
     (
         "ldap.override.avatar",
@@ -184,36 +135,6 @@ const UNSUPPORTED: &[(&str, When, &str)] = &[
     ),
 ];
 
-/// Those of the unsupported settings that imported accounts would escape, and the values that restrict.
-const RESTRICTIONS: &[(&str, When)] = &[
-    ("sasl.mechs", Set),
-    ("xmpp.client.cert.policy", Is("needed")),
-    ("xmpp.client.login.allowed", Set),
-    ("xmpp.client.login.blocked", Set),
-    ("xmpp.client.login.allowedAnonym", Set),
-    ("adminConsole.access.ip-allowlist", Set),
-    ("adminConsole.access.ip-blocklist", Set),
-    ("clients.allowed", Set),
-    ("ldap.findUsersFromGroupsEnabled", ON),
-    ("xmpp.muc.allowpm.blockall", ON),
-    ("xmpp.client.roster.active", OFF),
-    ("xmpp.privateStorageEnabled", OFF),
-    ("plugin.contentFilter.patterns.enabled", ON),
-    ("plugin.subscription.type", Is("reject")),
-];
-
-impl When {
-    pub(super) fn matches(self, value: &str) -> bool {
-        let value = value.trim();
-        match self {
-            _ if value.is_empty() => false,
-            Set => true,
-            Is(expected) => value.eq_ignore_ascii_case(expected),
-            IsNot(harmless) => !value.eq_ignore_ascii_case(harmless),
-        }
-    }
-}
-
 fn is_loopback(host: &str) -> bool {
     let is_local = |name: &str| {
         let address = name.trim_matches(['[', ']']).parse::<IpAddr>();
@@ -235,23 +156,30 @@ impl Openfire {
         values.any(|value| when.matches(value))
     }
 
-    fn is_restriction(&self, key: &str) -> bool {
-        let mut restrictions = RESTRICTIONS.iter();
-        restrictions.any(|(other, when)| *other == key && self.has_setting(key, *when))
-    }
-
     pub(super) fn report_unsupported(&mut self) {
+        let mut restrictions = Vec::new();
+        for restriction in RESTRICTIONS {
+            if self.used_setting(restriction.key, restriction.when) {
+                self.report
+                    .require_decision(restriction.key, restriction.reason);
+                restrictions.push(restriction.key);
+            }
+        }
+
         for (key, when, reason) in UNSUPPORTED {
-            let was_used = !key.starts_with("ldap.") || self.used_directory_setting(key);
-            if was_used && self.has_setting(key, *when) {
+            if self.used_setting(key, *when) && !restrictions.contains(key) {
                 // A feature that is merely on by default restricts nobody, and may never have been used.
                 match self.applied_default(key) {
                     Some("true") => self.report.record_loss(*key, *reason),
-                    None if self.is_restriction(key) => self.report.require_decision(*key, *reason),
                     _ => self.report.warn(*key, *reason),
                 }
             }
         }
+    }
+
+    fn used_setting(&self, key: &str, when: When) -> bool {
+        let was_used = !key.starts_with("ldap.") || self.used_directory_setting(key);
+        was_used && self.has_setting(key, when)
     }
 
     /// Anonymous login is imported, but guests can do less than in Openfire.
@@ -292,7 +220,10 @@ impl Openfire {
         let declared = ALL.iter().find(|property| property.key() == key);
         if let Some(Err(expected)) = declared.map(|property| property.validate(value)) {
             let reason = format!("Hearth refuses the value in the dump: it must be {expected}");
-            self.report.warn(key, reason);
+            match API_ACCESS_PROPERTIES.contains(&key) {
+                true => self.report.require_decision(key, reason),
+                false => self.report.warn(key, reason),
+            }
         }
     }
 

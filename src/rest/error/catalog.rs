@@ -51,10 +51,8 @@ catalog! {
     Unauthorized: UNAUTHORIZED "NotAuthorizedException";
     /// The caller lacks a scope or a permission, or the API is disabled.
     Forbidden: FORBIDDEN "ForbiddenException";
-    /// The room's first owner may not create rooms, or its name is retired.
-    RoomNotAllowed: FORBIDDEN "NotAllowedException";
-    /// Openfire's routes do not reach the properties `plugin.restapi.*`. Use `/hearth/v1/properties`.
-    PropertyForbidden: FORBIDDEN "NotAllowedException";
+    /// The room's first owner may not create rooms, or its name is retired; or the property is one of `plugin.restapi.*`, which only `/hearth/v1` reaches.
+    NotPermitted: FORBIDDEN "NotAllowedException";
     /// There is no such path, or no such silence.
     NotFound: NOT_FOUND "NotFoundException";
     /// No cluster certificate is installed.
@@ -113,7 +111,7 @@ catalog! {
     RequestTimeout: REQUEST_TIMEOUT "RequestTimeoutException";
     /// The current state does not allow the change. The message says why.
     NotAllowed: CONFLICT "NotAllowedException";
-    /// The change would take away the caller's administrative access, or leave no administrator.
+    /// The change would take away the caller's administrative access, or leave no administrator who can log in. To make it anyway, add `confirmLockout=true`.
     AdminLockout: CONFLICT "AdminLockoutException";
     /// The domain belongs to this server, or to one of its services or components.
     DomainInUse: CONFLICT "DomainInUseException", "The domain already belongs to a component or to a service";

@@ -83,7 +83,10 @@ impl From<Refusal> for ApiError {
             Refusal::TooMany(Exceeded::Components) => too_many("components"),
             Refusal::TooMany(Exceeded::FederationRules) => too_many("domains"),
             Refusal::TooMany(Exceeded::Webhooks) => too_many("webhooks"),
-            Refusal::AdminLockout(_) => AdminLockout.with(refusal.to_string(), ""),
+            Refusal::AdminLockout(_) => AdminLockout.with(
+                format!("{refusal}; if that is intended, add confirmLockout=true"),
+                "",
+            ),
             Refusal::BookmarkForNobody => IllegalArgument.with(refusal.to_string(), ""),
             Refusal::RequestMismatch => IdempotencyKeyReused.about("Idempotency-Key"),
             Refusal::PreconditionFailed => PreconditionFailed.about(""),

@@ -205,7 +205,7 @@ async fn patch(
 ///
 /// # Errors
 /// - `KeyNotFound`
-#[endpoint(DELETE "/hearth/v1/keys/{name}", KEYS, version(item))]
+#[endpoint(DELETE "/hearth/v1/keys/{name}", KEYS, version(item), can_lock_out)]
 async fn delete(
     call: &Call,
     Path(name): Path<KeyName>,

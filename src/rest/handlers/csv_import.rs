@@ -96,7 +96,7 @@ impl Extract for CsvFile {
 /// # Errors
 /// - `IllegalArgument`, with the reason and the line; also if more than `most` users would be locked or deleted. The
 ///   default is a tenth of all users, but at least five.
-#[endpoint(POST "/hearth/v1/users", USERS)]
+#[endpoint(POST "/hearth/v1/users", USERS, can_lock_out)]
 async fn import(
     call: &Call,
     Query(query): Query<CsvQuery>,

@@ -138,7 +138,7 @@ pub(super) async fn create_one(
 /// - `IllegalArgument`, `Cannot parse a member value as a JID: …`, or `Cannot parse a admin value as a JID: …`.
 /// - `GroupNotFound`
 /// - `NotAllowed`, `The group has reached its member limit`: the limit is 100,000.
-#[endpoint(PUT "/plugins/restapi/v1/groups/{groupName}", GROUPS, version(item))]
+#[endpoint(PUT "/plugins/restapi/v1/groups/{groupName}", GROUPS, version(item), can_lock_out)]
 async fn update(
     call: &Call,
     Path(name): Path<GroupName>,
@@ -190,7 +190,7 @@ pub(super) async fn update_one(
 /// # Errors
 /// - `GroupNotFound`
 /// - `NotAllowed`: the LDAP directory manages the group.
-#[endpoint(DELETE "/plugins/restapi/v1/groups/{groupName}", GROUPS, version(item))]
+#[endpoint(DELETE "/plugins/restapi/v1/groups/{groupName}", GROUPS, version(item), can_lock_out)]
 async fn delete(call: &Call, Path(name): Path<GroupName>) -> Result<Done> {
     let groups = &call.service.groups;
     groups.delete_group(&call.caller, name.0).await?;
@@ -287,7 +287,7 @@ async fn join(call: &Call, user: &str, names: Vec<String>) -> Result<Created> {
 /// - `IllegalArgument`, `Could not remove user from groups`: the list is missing, or the username is invalid.
 /// - `GroupNotFound`, `Could not find group`: one of them does not exist.
 /// - `NotAllowed`: the LDAP directory manages the group.
-#[endpoint(DELETE "/plugins/restapi/v1/users/{username}/groups", MEMBERSHIPS, version(memberships))]
+#[endpoint(DELETE "/plugins/restapi/v1/users/{username}/groups", MEMBERSHIPS, version(memberships), can_lock_out)]
 async fn leave_many(
     call: &Call,
     Path(user): Path<Username>,
@@ -308,7 +308,7 @@ async fn leave_many(
 /// - `IllegalArgument`, `Could not remove user from groups`: the username is invalid.
 /// - `GroupNotFound`
 /// - `NotAllowed`: the LDAP directory manages the group.
-#[endpoint(DELETE "/plugins/restapi/v1/users/{username}/groups/{groupName}", MEMBERSHIPS, version(item))]
+#[endpoint(DELETE "/plugins/restapi/v1/users/{username}/groups/{groupName}", MEMBERSHIPS, version(item), can_lock_out)]
 async fn leave_one(
     call: &Call,
     Path(user): Path<Username>,

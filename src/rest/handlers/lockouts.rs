@@ -9,7 +9,7 @@ use super::users;
 ///
 /// # Errors
 /// - `UserNotFound`
-#[endpoint(POST "/plugins/restapi/v1/lockouts/{username}", USERS, version(users::item))]
+#[endpoint(POST "/plugins/restapi/v1/lockouts/{username}", USERS, version(users::item), can_lock_out)]
 async fn lock(call: &Call, Path(user): Path<LocalUser>) -> Result<Created> {
     let locked = call.service.auth.lock_user(&call.caller, user.name.clone());
     locked.await.reword(user.missing())?;

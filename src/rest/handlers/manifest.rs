@@ -33,12 +33,6 @@ struct Pruning {
     prune: bool,
 }
 
-#[derive(Parameters)]
-struct Confirmation {
-    /// Apply the change even if it takes away the caller's administrative access, or leaves no administrator.
-    confirm_lockout: bool,
-}
-
 /// Read all items of one kind, as a manifest has them.
 ///
 /// Returns the settings of all groups, chat services, persistent rooms, shared bookmarks, federation rules,
@@ -73,23 +67,14 @@ async fn read(call: &Call, Path(kind): Path<Kind>) -> Result<StreamedJson<Manife
 /// ```
 ///
 /// # Errors
-/// - `AdminLockout`: repeat the request with `confirmLockout=true` if that is intended.
 /// - `PreconditionFailed`: somebody created one of the items, or changed the rules, at the same time.
-#[endpoint(POST "/hearth/v1/manifest", MANIFEST, large_body, item_errors)]
+#[endpoint(POST "/hearth/v1/manifest", MANIFEST, large_body, item_errors, can_lock_out)]
 async fn apply(
     call: &Call,
     Query(pruning): Query<Pruning>,
-    Query(confirmation): Query<Confirmation>,
     Json(manifest): Json<Manifest>,
 ) -> Result<Json<ChangeReport>> {
-    let allows_lockout = confirmation.confirm_lockout;
-    run(
-        call,
-        manifest,
-        Mode::Apply { allows_lockout },
-        pruning.prune,
-    )
-    .await
+    run(call, manifest, Mode::Apply, pruning.prune).await
 }
 
 /// Show what applying a manifest would change.
@@ -199,7 +184,7 @@ fn problem(
     };
     let error = match error {
         ServiceError::Refused(Refusal::ServiceNotFound(name)) => ServiceNotFound.about(name),
-        ServiceError::Refused(Refusal::RoomForbidden(name)) => RoomNotAllowed.about(name),
+        ServiceError::Refused(Refusal::RoomForbidden(name)) => NotPermitted.about(name),
         error => error.into(),
     };
 

@@ -64,7 +64,7 @@ async fn whoami(call: &Call) -> Result<Json<CallerIdentity>> {
 /// - `Forbidden`: the caller has fewer permissions than those requested, or than the user already has.
 /// - `UserNotFound`
 /// - `NotAllowed`, `an administrator already has every permission: …`: the user has the role without limits; revoke it first.
-#[endpoint(PUT "/hearth/v1/users/{username}/rights", PERMISSIONS, version(users::item))]
+#[endpoint(PUT "/hearth/v1/users/{username}/rights", PERMISSIONS, version(users::item), can_lock_out)]
 async fn grant(
     call: &Call,
     Path(user): Path<LocalUser>,
@@ -98,7 +98,7 @@ async fn grant(
 ///
 /// # Errors
 /// - `UserNotFound`
-#[endpoint(DELETE "/hearth/v1/users/{username}/rights", PERMISSIONS, version(users::item))]
+#[endpoint(DELETE "/hearth/v1/users/{username}/rights", PERMISSIONS, version(users::item), can_lock_out)]
 async fn revoke(call: &Call, Path(user): Path<LocalUser>) -> Result<Done> {
     let auth = &call.service.auth;
     let revoked = auth.revoke_permissions(&call.caller, &user.name).await;

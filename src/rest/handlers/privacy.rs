@@ -51,7 +51,7 @@ async fn preview_erasure(
 ///
 /// # Errors
 /// - `UserNotFound`
-#[endpoint(POST "/hearth/v1/users/{username}/erasure", PRIVACY)]
+#[endpoint(POST "/hearth/v1/users/{username}/erasure", PRIVACY, can_lock_out)]
 async fn erase(
     call: &Call,
     Path(user): Path<LocalUser>,

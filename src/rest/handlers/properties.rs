@@ -49,11 +49,11 @@ async fn list(call: &Call) -> Result<Listing<Properties>> {
 ///
 /// # Errors
 /// - `PropertyNotFound`, `Could not find property`: it is neither stored nor defined by Openfire.
-/// - `PropertyForbidden`, `Access to property is forbidden`: it is one of `plugin.restapi.*`.
+/// - `NotPermitted`, `Access to property is forbidden`: it is one of `plugin.restapi.*`.
 #[endpoint(GET "/plugins/restapi/v1/system/properties/{propertyKey}", SYSTEM, version(item))]
 async fn get(call: &Call, Path(Key(key)): Path<Key>) -> Result<Encoded<Property<'static>>> {
     if is_api_setting(&key) {
-        return Err(PropertyForbidden.with("Access to property is forbidden", key));
+        return Err(NotPermitted.with("Access to property is forbidden", key));
     }
 
     let state = call.state().await?;
@@ -78,13 +78,13 @@ async fn get(call: &Call, Path(Key(key)): Path<Key>) -> Result<Encoded<Property<
 /// # Errors
 /// - `IllegalArgument`, `Property key is missing`, or a message that names what is missing or too long.
 /// - `NotAllowed`, `Too many properties are stored`: the limit is 10,000.
-/// - `PropertyForbidden`, `Could not create property`: it is one of `plugin.restapi.*`.
-#[endpoint(POST "/plugins/restapi/v1/system/properties", SYSTEM)]
+/// - `NotPermitted`, `Could not create property`: it is one of `plugin.restapi.*`.
+#[endpoint(POST "/plugins/restapi/v1/system/properties", SYSTEM, can_lock_out)]
 async fn create(call: &Call, Body(body): Body<Property<'static>>) -> Result<Created> {
     let Property { key, value } = body.unwrap_or_default();
     let (key, manager) = (key.unwrap_or_default(), &call.service.properties);
     if is_api_setting(&key) {
-        return Err(PropertyForbidden.with("Could not create property", key));
+        return Err(NotPermitted.with("Could not create property", key));
     }
 
     let written = match value.map(Cow::into_owned) {
@@ -113,15 +113,15 @@ async fn create(call: &Call, Body(body): Body<Property<'static>>) -> Result<Crea
 ///   missing or too long.
 /// - `PropertyNotFound`, `Could not find property for update`: it is neither stored nor defined by Openfire.
 /// - `NotAllowed`, `Too many properties are stored`: the limit is 10,000.
-/// - `PropertyForbidden`, `Could not update property`: it is one of `plugin.restapi.*`.
-#[endpoint(PUT "/plugins/restapi/v1/system/properties/{propertyKey}", SYSTEM, version(item))]
+/// - `NotPermitted`, `Could not update property`: it is one of `plugin.restapi.*`.
+#[endpoint(PUT "/plugins/restapi/v1/system/properties/{propertyKey}", SYSTEM, version(item), can_lock_out)]
 async fn update(
     call: &Call,
     Path(Key(key)): Path<Key>,
     Body(body): Body<Property<'static>>,
 ) -> Result<Done> {
     if is_api_setting(&key) {
-        return Err(PropertyForbidden.with("Could not update property", key));
+        return Err(NotPermitted.with("Could not update property", key));
     }
 
     let body = body.ok_or_else(|| mismatch(&key))?;
@@ -167,8 +167,8 @@ async fn update(
 ///
 /// # Errors
 /// - `PropertyNotFound`, `Could not find property`: nothing is stored under this exact key.
-/// - `PropertyForbidden`, `Could not delete property`: it is one of `plugin.restapi.*`, or a parent of them.
-#[endpoint(DELETE "/plugins/restapi/v1/system/properties/{propertyKey}", SYSTEM, version(item))]
+/// - `NotPermitted`, `Could not delete property`: it is one of `plugin.restapi.*`, or a parent of them.
+#[endpoint(DELETE "/plugins/restapi/v1/system/properties/{propertyKey}", SYSTEM, version(item), can_lock_out)]
 async fn delete(call: &Call, Path(Key(key)): Path<Key>) -> Result<Done> {
     check_deletable(&key)?;
     delete_with_children(call, &key).await
@@ -226,7 +226,7 @@ async fn get_one(call: &Call, Path(Key(key)): Path<Key>) -> Result<Json<Property
 ///
 /// # Errors
 /// - `PropertyNotFound`: nothing is stored under this key.
-#[endpoint(DELETE "/hearth/v1/properties/{propertyKey}", SYSTEM, version(item))]
+#[endpoint(DELETE "/hearth/v1/properties/{propertyKey}", SYSTEM, version(item), can_lock_out)]
 async fn delete_one(
     call: &Call,
     Path(Key(key)): Path<Key>,
@@ -262,7 +262,7 @@ async fn delete_one(
 /// # Errors
 /// - `NotAllowed`, `Too many properties are stored`: the limit is 10,000.
 /// - `PreconditionFailed`: only during an upgrade from 0.6, if others keep changing the same properties.
-#[endpoint(PATCH "/hearth/v1/properties", SYSTEM, no_version, merge_patch)]
+#[endpoint(PATCH "/hearth/v1/properties", SYSTEM, no_version, merge_patch, can_lock_out)]
 async fn patch(call: &Call, Json(PropertiesPatch(values)): Json<PropertiesPatch>) -> Result<Done> {
     // One warning is enough to make the caller look, and proxies limit the size of headers.
     let set = values.iter().filter(|(_, value)| value.is_some());
@@ -294,7 +294,7 @@ fn is_api_setting(key: &str) -> bool {
 fn check_deletable(key: &str) -> Result<()> {
     let is_parent = API_SETTINGS.starts_with(&format!("{}.", canonical_key(key)));
     if is_parent || is_api_setting(key) {
-        return Err(PropertyForbidden.with("Could not delete property", key));
+        return Err(NotPermitted.with("Could not delete property", key));
     }
     Ok(())
 }
@@ -336,6 +336,7 @@ fn key_error(error: &ServiceError, key: &str) -> Option<ApiError> {
             | Invalid::TooLong { .. }
             | Invalid::Masked(_)
             | Invalid::ReadOnlyDomain(_)
+            | Invalid::Inapplicable(_)
             | Invalid::Setting(..)),
         ) => Some(IllegalArgument.with(invalid.to_string(), key)),
         ServiceError::Refused(Refusal::PropertyNotFound(_)) => Some(PropertyNotFound.about(key)),

@@ -66,7 +66,7 @@ async fn create(call: &Call, Body(body): Body<SharedGroup>) -> Result<Created> {
 /// - `GroupNotFound`, `Could not find group`: there is no such group, or `sharedWithGroups` names one that does not
 ///   exist.
 /// - `NotAllowed`, `The group has reached its member limit`
-#[endpoint(PUT "/hearth/v1/groups/{groupName}", GROUPS, version(item))]
+#[endpoint(PUT "/hearth/v1/groups/{groupName}", GROUPS, version(item), can_lock_out)]
 async fn update(
     call: &Call,
     Path(name): Path<GroupName>,
@@ -88,7 +88,7 @@ async fn update(
 /// # Errors
 /// - `GroupNotFound`: there is no such group, or `sharedWithGroups` names one that does not exist.
 /// - `NotAllowed`: the group is full, or the LDAP directory manages its description and its members.
-#[endpoint(PATCH "/hearth/v1/groups/{groupName}", GROUPS, version(item), merge_patch)]
+#[endpoint(PATCH "/hearth/v1/groups/{groupName}", GROUPS, version(item), merge_patch, can_lock_out)]
 async fn patch(
     call: &Call,
     Path(name): Path<GroupName>,
@@ -115,7 +115,7 @@ async fn patch(
 /// # Errors
 /// - `GroupNotFound`
 /// - `NotAllowed`: the LDAP directory manages the group.
-#[endpoint(DELETE "/hearth/v1/groups/{groupName}", GROUPS, version(item))]
+#[endpoint(DELETE "/hearth/v1/groups/{groupName}", GROUPS, version(item), can_lock_out)]
 async fn delete(call: &Call, Path(name): Path<GroupName>) -> Result<Done> {
     call.service
         .groups

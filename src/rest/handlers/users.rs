@@ -254,7 +254,7 @@ async fn rename(call: &Call, path: Username, account: Account) -> Result<Done> {
 /// # Errors
 /// - `UserNotFound`
 /// - `NotAllowed`: the LDAP directory manages the user.
-#[endpoint(DELETE "/plugins/restapi/v1/users/{username}", USERS, version(item))]
+#[endpoint(DELETE "/plugins/restapi/v1/users/{username}", USERS, version(item), can_lock_out)]
 async fn delete(call: &Call, Path(user): Path<LocalUser>) -> Result<Done> {
     let users = &call.service.users;
     let deleted = users.delete_user(&call.caller, user.name.clone());

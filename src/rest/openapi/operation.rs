@@ -10,6 +10,7 @@ use super::context::Context;
 use super::parts::{path_parameter, query_parameter, reason};
 use super::reference::Text;
 use super::{callback, content, headers, security};
+use crate::error::ErrorKind;
 use crate::request::negotiation::MERGE_PATCH;
 use crate::routes::{Access, Endpoint, RequestKind, ResponseKind};
 
@@ -96,10 +97,15 @@ fn responses(context: &Context, endpoint: &Endpoint) -> Map<String, Value> {
     }
     for status in error_statuses(endpoint) {
         let mut description = format!("{}\n", reason(status));
+        let lockout = endpoint
+            .can_lock_out
+            .then_some((ErrorKind::AdminLockout, ""));
         for (kind, note) in endpoint
             .reference
             .errors
             .iter()
+            .copied()
+            .chain(lockout)
             .filter(|(kind, _)| kind.status() == status)
         {
             description.extend(["\n- `", kind.exception(), "`", note]);

@@ -44,6 +44,7 @@ impl Endpoint {
             has_large_body: false,
             has_item_errors: false,
             is_read_only: false,
+            can_lock_out: false,
             has_duplicate_keys: false,
             version: None,
         }
@@ -81,6 +82,12 @@ impl Endpoint {
     /// Its errors can list the invalid items of a manifest.
     pub(crate) const fn item_errors(mut self) -> Self {
         self.has_item_errors = true;
+        self
+    }
+
+    /// For a write that can lock its caller or all administrators out. It takes `confirmLockout`.
+    pub(crate) const fn can_lock_out(mut self) -> Self {
+        self.can_lock_out = true;
         self
     }
 

@@ -7,7 +7,7 @@ use futures_util::future::LocalBoxFuture;
 use hearth_base::scopes::Scope;
 use hearth_state::Item;
 
-use super::parameter::{DRY_RUN_PARAMETER, PAGE_PARAMETERS};
+use super::parameter::{DRY_RUN_PARAMETER, LOCKOUT_PARAMETER, PAGE_PARAMETERS};
 use super::{Base, Parameter, Section};
 use crate::bodies::JsonType;
 use crate::error::{ErrorKind, Result};
@@ -111,6 +111,7 @@ pub struct Endpoint {
     pub(crate) has_item_errors: bool,
     /// Whether it changes nothing, although its method is not `GET`.
     pub(crate) is_read_only: bool,
+    pub can_lock_out: bool,
     pub(crate) has_duplicate_keys: bool,
     pub(crate) section: Section,
     pub(crate) version: Option<Locator>,
@@ -157,7 +158,11 @@ impl Endpoint {
     /// All parameters of the query.
     pub(crate) fn parameters(&self) -> impl Iterator<Item = &'static Parameter> {
         let dry_run = self.supports_dry_run.then_some(&DRY_RUN_PARAMETER);
-        self.query().chain(self.page_parameters()).chain(dry_run)
+        let lockout = self.can_lock_out.then_some(&LOCKOUT_PARAMETER);
+        self.query()
+            .chain(self.page_parameters())
+            .chain(dry_run)
+            .chain(lockout)
     }
 
     /// The scope that an API key needs.

@@ -13,7 +13,7 @@ pub(crate) use endpoint::Input;
 pub use endpoint::{Access, Endpoint, Reference, RequestKind, ResponseKind};
 pub use find::find;
 pub(crate) use find::is_below_public;
-pub(crate) use parameter::{CONSISTENCY_PARAMETER, DRY_RUN_PARAMETER};
+pub(crate) use parameter::{CONSISTENCY_PARAMETER, DRY_RUN_PARAMETER, LOCKOUT_PARAMETER};
 pub use parameter::{PAGE_LIMIT_MAX, Parameter, ValueType};
 use sections::Section;
 

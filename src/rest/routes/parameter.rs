@@ -54,6 +54,11 @@ pub(crate) static DRY_RUN_PARAMETER: Parameter = Parameter::of::<bool>(
     "Dry run: return the response that the request would get, without changing anything",
 );
 
+pub(crate) static LOCKOUT_PARAMETER: Parameter = Parameter::of::<bool>(
+    "confirmLockout",
+    "Make the change even if it takes away the caller's administrative access, or leaves no administrator who can log in. In Openfire's API, the default is true for the shared secret",
+);
+
 pub(crate) static CONSISTENCY_PARAMETER: Parameter = Parameter::new(
     "consistency",
     "With `local`, the node responds from its own state, which may be stale",

@@ -21,8 +21,7 @@ use hearth_service::{Caller, IdempotencyKey, Service};
 use hearth_state::{Refusal, RequestId};
 
 use super::conditions::{Conditions, Tagged};
-use super::lockout::LockoutWatch;
-use super::{dry_run, pagination, permission, strict};
+use super::{dry_run, lockout, pagination, permission, strict};
 use crate::entities::Format;
 use crate::error::{ApiError, ErrorKind, Result};
 use crate::request::path::{QueryString, segments};
@@ -72,11 +71,6 @@ pub(super) trait Request {
     /// The `charset` parameter of a CSV body's `Content-Type`.
     fn csv_charset(&self) -> Option<&str> {
         None
-    }
-
-    /// Whether the client would rather be refused than lock itself or all administrators out.
-    fn refuses_lockout(&self) -> bool {
-        false
     }
 
     fn wants_local_reads(&self) -> bool {
@@ -207,8 +201,7 @@ pub(super) async fn dispatch<R: Request>(
         });
     }
 
-    let lockout = LockoutWatch::start(service, endpoint, &caller);
-    caller.refuses_lockout = lockout.is_some() && request.refuses_lockout();
+    caller.refuses_lockout = !lockout::is_confirmed(endpoint, &query, &caller);
 
     let path = request.path();
     let local_reads = query.get("consistency") == Some("local") || request.wants_local_reads();
@@ -254,9 +247,6 @@ pub(super) async fn dispatch<R: Request>(
     };
 
     let response = response.map_err(|error| error.at(path))?;
-    if let Some(lockout) = lockout {
-        lockout.warn(service, &headers);
-    }
 
     Ok(Handled {
         response,

@@ -1,57 +1,18 @@
-//! Warns of a write that has locked its caller, or all administrators, out.
+//! Whether a write may lock its caller, or all administrators, out. The service layer refuses it otherwise.
 
-use hearth_base::scopes::Area;
-use hearth_service::{Caller, Service};
-use hearth_state::atomic::AdminAccess;
+use hearth_service::Caller;
+use hearth_state::Authority;
+use hearth_state::properties::boolean;
 
-use crate::request::Headers;
-use crate::routes::Endpoint;
+use crate::auth;
+use crate::request::QueryString;
+use crate::routes::{Base, Endpoint, LOCKOUT_PARAMETER};
 
-/// The areas whose writes can change who is an administrator.
-const AREAS: [Area; 5] = [
-    Area::Users,
-    Area::Groups,
-    Area::Properties,
-    Area::Keys,
-    Area::Privacy,
-];
+pub(super) fn is_confirmed(endpoint: &Endpoint, query: &QueryString, caller: &Caller) -> bool {
+    // COMPAT(openfire): its scripts know no confirmation, and with the shared secret they can undo the change.
+    let has_secret = caller.authority == Authority::Full && caller.via == auth::VIA;
+    let default = has_secret && endpoint.base == Base::Openfire;
 
-/// Who had administrative access when a write arrived.
-pub(super) struct LockoutWatch {
-    caller: Caller,
-    before: AdminAccess,
-}
-
-impl LockoutWatch {
-    /// Boxed, because the future of every request has room for it.
-    pub(super) fn start(
-        service: &Service,
-        endpoint: &Endpoint,
-        caller: &Caller,
-    ) -> Option<Box<Self>> {
-        let can_lock_out = endpoint
-            .scope()
-            .is_some_and(|scope| scope.writes && AREAS.contains(&scope.area));
-
-        (can_lock_out && caller.recorder.is_none()).then(|| {
-            Box::new(Self {
-                before: access(service, caller),
-                caller: caller.clone(),
-            })
-        })
-    }
-
-    pub(super) fn warn(&self, service: &Service, headers: &Headers) {
-        if let Some(lockout) = self.before.lockout(access(service, &self.caller)) {
-            headers.warn(&lockout.to_string());
-        }
-    }
-}
-
-fn access(service: &Service, caller: &Caller) -> AdminAccess {
-    AdminAccess::of(
-        &service.local_for(caller),
-        &caller.authority,
-        service.domain(),
-    )
+    let stated = query.get(LOCKOUT_PARAMETER.name).and_then(boolean::parse);
+    stated.unwrap_or(default)
 }

@@ -22,7 +22,7 @@ use hearth_service::{Caller, IdempotencyKey, Service};
 use super::conditions::Conditions;
 use super::dispatch::{Handled, Request, Target, dispatch, too_large};
 use super::respond::{RequestInfo, error_response, respond, with_headers};
-use super::{idempotency, position, request_metrics, strict};
+use super::{idempotency, position, request_metrics};
 use crate::auth::{self, Identity, allows_address, authenticate, client_address};
 use crate::entities::{self, Format};
 use crate::error::{ErrorKind, Result};
@@ -376,10 +376,6 @@ impl Request for Incoming<'_> {
     fn csv_charset(&self) -> Option<&str> {
         let content_type = self.info.content_type.as_deref()?;
         crate::request::negotiation::charset(content_type).filter(|_| self.is_csv())
-    }
-
-    fn refuses_lockout(&self) -> bool {
-        strict::is_preferred(self.request, "lockout", "refuse")
     }
 
     fn wants_local_reads(&self) -> bool {

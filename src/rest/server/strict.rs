@@ -1,6 +1,5 @@
 //! Refuses the parts of a request that its endpoint would ignore.
 
-use actix_web::HttpRequest;
 use hearth_state::properties::boolean;
 
 use crate::error::ErrorKind::IllegalArgument;
@@ -9,19 +8,6 @@ use crate::request::QueryString;
 use crate::routes::{
     Base, CONSISTENCY_PARAMETER, DRY_RUN_PARAMETER, Endpoint, Parameter, ValueType,
 };
-
-/// Whether the request has a preference such as `Prefer: lockout=refuse` (RFC 7240). The first of that name counts.
-pub(super) fn is_preferred(request: &HttpRequest, preference: &str, wanted: &str) -> bool {
-    let values = request
-        .headers()
-        .get_all("prefer")
-        .flat_map(|value| value.to_str());
-    let mut preferences = values
-        .flat_map(|value| value.split(','))
-        .filter_map(|preference| preference.split(';').next()?.split_once('='));
-    let found = preferences.find(|(name, _)| name.trim().eq_ignore_ascii_case(preference));
-    found.is_some_and(|(_, value)| value.trim().trim_matches('"').eq_ignore_ascii_case(wanted))
-}
 
 /// Hearth's API takes only its own parameters. Openfire's takes them in any letter case, which is corrected here, and
 /// ignores those that resemble none.

@@ -25,7 +25,7 @@ use hearth_base::telemetry::trace::{self, Phase};
 use hearth_http::reading::BodyError;
 use hearth_http::{HttpService, HttpSpan};
 use hearth_service::login_gate::{Claim, LoginRequest, Throttled};
-use hearth_service::properties::USER_SERVICE_ENABLED;
+use hearth_service::properties::{API_AUTH, AuthKinds, USER_SERVICE_ENABLED};
 use hearth_service::{Caller, SECRET_HOLDER, Service};
 use hearth_state::State;
 use parameters::RawParameters;
@@ -117,9 +117,9 @@ impl UserService {
     }
 
     fn is_enabled(&self, state: &State) -> bool {
-        let stored = USER_SERVICE_ENABLED.get(state);
         self.service.auth.api_enabled(state)
-            && stored.unwrap_or(self.service.config().userservice.enabled)
+            && self.service.config().userservice.enabled
+            && USER_SERVICE_ENABLED.get(state)
     }
 
     async fn reply(
@@ -147,6 +147,9 @@ impl UserService {
         spelling.map_err(|error| Reply::misspelt(&error))?;
 
         let mut caller = Caller::new(SECRET_HOLDER, address, VIA);
+        // The same secret can undo a lockout, if the REST API accepts it.
+        caller.refuses_lockout =
+            !matches!(API_AUTH.get(&state), AuthKinds::Both | AuthKinds::Secret);
         caller.idempotency_key = idempotency::key_of_any_method(request, &caller.name, &form)
             .map_err(|_| Code::Illegal)?;
         if raw.is_dry_run().map_err(|_| Code::Illegal)? {

@@ -11,7 +11,6 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hearth_base::addresses::AddressList;
 use hearth_base::clock::{self, Timestamp};
 use hearth_base::config::Hashing;
 use hearth_base::ids::{self, NoRandomness};
@@ -26,7 +25,7 @@ use super::AuthManager;
 use crate::caller::AuthSnapshot;
 use crate::ldap::Verdict;
 use crate::login_gate::Attempt;
-use crate::properties::{API_ALLOWED_IPS, API_ENABLED, API_SECRET};
+use crate::properties::{API_ENABLED, API_SECRET, is_allowed_address};
 use crate::{Caller, Operator, ServiceError, oidc_settings};
 
 type Digest = [u8; 32];
@@ -219,9 +218,4 @@ impl AuthManager {
             && caller.token_expires.is_none_or(|expires| now < expires)
             && caller.authenticated.as_deref().is_none_or(is_unchanged)
     }
-}
-
-pub(crate) fn is_allowed_address(state: &State, address: IpAddr) -> bool {
-    let allowed = API_ALLOWED_IPS.get(state).as_str();
-    AddressList::parse(allowed).allows(address)
 }

@@ -5,12 +5,14 @@
 //! request             a command with its authority, audit entry, idempotency key and retry
 //! writes              routes commands to the log, a dry run or a recorder
 //! existing_account    executes a command only while an account exists
+//! lockout             refuses a write that locks administrators out
 //! quota_limits        the quota limits that a proposal carries
 //! hasher, passwords   password hashing on a thread pool; the password policy
 //! ```
 
 mod existing_account;
 pub(crate) mod hasher;
+mod lockout;
 pub(crate) mod passwords;
 pub(crate) mod quota_limits;
 mod request;

@@ -6,14 +6,15 @@
 
 use std::sync::Arc;
 
-use hearth_state::atomic::{self, AdminAccess, Change};
+use hearth_state::atomic::{self, Change};
 use hearth_state::budget::{Budget, Cost};
 use hearth_state::jobs::Request as Part;
-use hearth_state::{Command, Outcome, Proposal, Refusal, Reply, State, groups, keys, users};
+use hearth_state::{Command, Outcome, Proposal, Refusal, Reply, State, keys, users};
 
 use super::Backend;
+use super::lockout::can_lock_out;
 use crate::backend::Request;
-use crate::caller::{DryRun, Observer};
+use crate::caller::Observer;
 use crate::{Caller, ServiceError};
 
 impl Backend {
@@ -41,7 +42,7 @@ impl Backend {
     pub(crate) async fn write(
         &self,
         caller: &Caller,
-        proposal: Proposal,
+        mut proposal: Proposal,
     ) -> Result<Outcome, ServiceError> {
         let budget = Budget::ADMINISTRATIVE;
 
@@ -51,9 +52,9 @@ impl Backend {
             return Ok(Ok(Reply::Done));
         }
 
-        if caller.refuses_lockout && can_lock_out(&proposal.command) {
-            Box::pin(self.refuse_lockout(caller, &proposal)).await?;
-        }
+        let removes_admin = caller.refuses_lockout
+            && can_lock_out(&proposal.command)
+            && Box::pin(self.refuse_lockout(caller, &proposal)).await?;
 
         if let Some(dry_run) = &caller.dry_run {
             budget.check(Cost::of(&proposal, &dry_run.state()))?;
@@ -65,6 +66,23 @@ impl Backend {
             Command::Users(users::Command::Delete(_))
                 | Command::Keys(keys::Command::DeleteWithIssued(_))
         );
+
+        // Only an atomic change is checked for a lockout when it is applied, and yields the states directly around it.
+        let is_wrapped = (removes_admin || caller.observer.is_some())
+            && self.can_wrap(&proposal.command, removes_admin);
+        if is_wrapped {
+            let part = Part {
+                command: proposal.command,
+                audit: proposal.audit.take(),
+                precondition: proposal.precondition.take(),
+            };
+            let change = Change {
+                requests: vec![part],
+                allows_lockout: !caller.refuses_lockout,
+            };
+            proposal.command = change.into();
+        }
+
         let outcome = match &caller.observer {
             Some(observer) => Box::pin(self.propose_observed(observer, budget, proposal)).await?,
             None => self.proposer.propose_within(budget, proposal).await?,
@@ -74,37 +92,6 @@ impl Backend {
         if needs_cleanup && let Err(error) = Box::pin(self.finish_cleanups()).await {
             tracing::debug!(%error, "the leader will finish the cleanup");
         }
-        Ok(outcome)
-    }
-
-    /// Only an atomic change yields the states directly around it, so a command becomes one if it can.
-    async fn propose_observed(
-        &self,
-        observer: &Observer,
-        budget: Budget,
-        mut proposal: Proposal,
-    ) -> Result<Outcome, ServiceError> {
-        let is_wrapped =
-            atomic::can_contain(&proposal.command) && self.local().rules().has_atomic_changes();
-        if is_wrapped {
-            let part = Part {
-                command: proposal.command,
-                audit: proposal.audit.take(),
-                precondition: proposal.precondition.take(),
-            };
-            let change = Change {
-                requests: vec![part],
-                allows_lockout: true,
-            };
-            proposal.command = change.into();
-        }
-
-        let watched = proposal.id.map(|id| self.transitions.watch(id));
-        let outcome = self.proposer.propose_within(budget, proposal).await?;
-        match watched.and_then(|slot| slot.get().cloned()) {
-            Some(exact) => observer.record(Some(exact.before), exact.after),
-            None => observer.record(None, self.local()),
-        }
 
         Ok(outcome.map_err(|refusal| match refusal {
             Refusal::InChange((_, refusal)) if is_wrapped => *refusal,
@@ -112,23 +99,27 @@ impl Backend {
         }))
     }
 
-    /// Tries a command on a copy of the state. Any other refusal is left to the real one.
-    async fn refuse_lockout(
-        &self,
-        caller: &Caller,
-        proposal: &Proposal,
-    ) -> Result<(), ServiceError> {
-        let before = self.read_for(caller).await?;
-        Budget::ADMINISTRATIVE.check(Cost::of(proposal, &before))?;
-
-        let copy = DryRun::new(&before);
-        drop(copy.apply(proposal.clone()));
-
-        let access = |state: &State| AdminAccess::of(state, &caller.authority, self.domain());
-        match access(&before).lockout(access(&copy.state())) {
-            Some(lockout) => Err(Refusal::AdminLockout(lockout).into()),
-            None => Ok(()),
+    fn can_wrap(&self, command: &Command, removes_admin: bool) -> bool {
+        let rules = self.local().rules();
+        match atomic::ends_access(command) {
+            true => removes_admin && rules.guards_last_administrator(),
+            false => atomic::can_contain(command) && rules.has_atomic_changes(),
         }
+    }
+
+    async fn propose_observed(
+        &self,
+        observer: &Observer,
+        budget: Budget,
+        proposal: Proposal,
+    ) -> Result<Outcome, ServiceError> {
+        let watched = proposal.id.map(|id| self.transitions.watch(id));
+        let outcome = self.proposer.propose_within(budget, proposal).await?;
+        match watched.and_then(|slot| slot.get().cloned()) {
+            Some(exact) => observer.record(Some(exact.before), exact.after),
+            None => observer.record(None, self.local()),
+        }
+        Ok(outcome)
     }
 
     /// The state after a dry run, and after the cleanups that would follow in later entries.
@@ -152,21 +143,4 @@ impl Backend {
         }
         Ok(())
     }
-}
-
-/// Whether the command can end a role or a login.
-fn can_lock_out(command: &Command) -> bool {
-    use groups::Command::{Delete, Leave, Patch, SetMemberships, Update};
-
-    matches!(
-        command,
-        Command::Users(users::Command::Delete(_) | users::Command::SetDelegation(_))
-            | Command::Groups(
-                Update { .. } | Patch(_) | Leave { .. } | SetMemberships { .. } | Delete(_)
-            )
-            | Command::Lockouts(_)
-            | Command::Properties(_)
-            | Command::Keys(_)
-            | Command::Atomic(_)
-    )
 }

@@ -48,7 +48,7 @@ pub struct Caller {
     /// For a job, the recorder that collects the caller's commands instead of proposing them.
     pub recorder: Option<CommandRecorder>,
     pub observer: Option<Arc<Observer>>,
-    /// Whether a write is refused if it would lock the caller or all administrators out, so that they can be asked.
+    /// Whether a write is refused if it would lock the caller or all administrators out. A confirmation turns this off.
     pub refuses_lockout: bool,
 }
 
@@ -121,7 +121,7 @@ impl Caller {
             dry_run: None,
             recorder: None,
             observer: None,
-            refuses_lockout: false,
+            refuses_lockout: true,
         }
     }
 

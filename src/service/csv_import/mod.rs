@@ -14,8 +14,8 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use hearth_base::jid::Localpart;
 use hearth_base::scopes::{Area, Scope};
 use hearth_base::secrets::Secret;
-use hearth_state::Refusal;
 use hearth_state::jobs::{Line, LineError};
+use hearth_state::{Refusal, State};
 use plan::{NewUser, Plan, UserUpdate};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -176,8 +176,7 @@ impl CsvImporter {
     /// Updates the accounts to match the list. `on_progress` is called after each account.
     ///
     /// # Errors
-    /// The removal limit would be exceeded, or the cluster is unavailable. The same list can be
-    /// sent again.
+    /// As [`Self::check`]. The same list can be sent again.
     pub fn run<'a>(
         &'a self,
         caller: &'a Caller,
@@ -186,15 +185,14 @@ impl CsvImporter {
         on_progress: &'a dyn Fn(),
     ) -> LocalBoxFuture<'a, Result<CsvImportSummary, ServiceError>> {
         Box::pin(async move {
-            check_scopes(caller, &rows)?;
+            let mut plan = self.plan(caller, rows, options).await?;
 
             // An idempotency key covers a single command, and an import is idempotent without one.
             let caller = &Caller {
                 idempotency_key: None,
+                refuses_lockout: false,
                 ..caller.clone()
             };
-            let state = self.backend.read_for(caller).await?;
-            let mut plan = Plan::new(&state, &self.backend, rows, options)?;
 
             let mut summary = CsvImportSummary {
                 same: plan.same,
@@ -230,13 +228,7 @@ impl CsvImporter {
         options: CsvImportOptions,
         mut on_line: impl AsyncFnMut(Line) -> Result<(), ServiceError>,
     ) -> Result<Notices, ServiceError> {
-        check_scopes(caller, &rows)?;
-        let plan = Plan::new(
-            &*self.backend.read_for(caller).await?,
-            &self.backend,
-            rows,
-            options,
-        )?;
+        let plan = self.plan(caller, rows, options).await?;
 
         for refused in plan.refused {
             let requests = Err(line_error(refused.why, refused.username));
@@ -271,6 +263,76 @@ impl CsvImporter {
             on_line(job_line(NO_LINE, &name, done, &recorder)?).await?;
         }
         Ok(plan.notices)
+    }
+
+    /// Checks a list as a whole. Nothing is changed.
+    ///
+    /// # Errors
+    /// The caller lacks a scope, the removal limit would be exceeded, the list locks administrators out, or the
+    /// cluster is unavailable.
+    pub async fn check(
+        &self,
+        caller: &Caller,
+        rows: Vec<CsvUser>,
+        options: CsvImportOptions,
+    ) -> Result<(), ServiceError> {
+        self.plan(caller, rows, options).await.map(drop)
+    }
+
+    async fn plan(
+        &self,
+        caller: &Caller,
+        rows: Vec<CsvUser>,
+        options: CsvImportOptions,
+    ) -> Result<Plan, ServiceError> {
+        check_scopes(caller, &rows)?;
+        let state = self.backend.read_for(caller).await?;
+        let plan = Plan::new(&state, &self.backend, rows, options)?;
+
+        if caller.refuses_lockout {
+            Box::pin(self.refuse_lockout(caller, &state, &plan)).await?;
+        }
+        Ok(plan)
+    }
+
+    /// A list neither locks nor deletes an administrator, but it can empty their group. So the rows that change
+    /// that group are tried on a copy of the state.
+    async fn refuse_lockout(
+        &self,
+        caller: &Caller,
+        state: &State,
+        plan: &Plan,
+    ) -> Result<(), ServiceError> {
+        let has_role = |groups: &[String]| {
+            groups
+                .iter()
+                .any(|group| state.properties.is_admin_group(group))
+        };
+        if !plan.changes.iter().any(|change| has_role(&change.leaves)) {
+            return Ok(());
+        }
+
+        let dry_run = Caller {
+            idempotency_key: None,
+            refuses_lockout: false,
+            ..caller.clone()
+        };
+        let dry_run = dry_run.into_dry_run(state);
+        let new = plan.new.iter().filter(|user| has_role(&user.groups));
+        let changes = plan.changes.iter();
+        let changes = changes.filter(|change| has_role(&change.joins) || has_role(&change.leaves));
+
+        let mut summary = CsvImportSummary::default();
+        self.create_csv_users(&dry_run, new.cloned().collect(), &mut summary, &|| ())
+            .await?;
+        self.update_csv_users(&dry_run, changes.cloned().collect(), &mut summary, &|| ())
+            .await?;
+
+        let after = self.backend.local_for(&dry_run);
+        match self.backend.lockout(caller, state, &after) {
+            Some(lockout) => Err(Refusal::AdminLockout(lockout).into()),
+            None => Ok(()),
+        }
     }
 
     /// The job line that creates a user and adds them to their groups.

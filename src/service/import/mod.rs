@@ -186,6 +186,7 @@ impl Importer {
 
             // It may also lock the caller's own account, and must not stop halfway then.
             let caller = &Caller {
+                refuses_lockout: false,
                 authority: Authority::Full,
                 authenticated: None,
                 ..caller.clone()

@@ -21,7 +21,7 @@ impl<'s> Simulation<'s> {
     /// Starts after the lines that an interrupted upload of the job has already stored.
     ///
     /// # Errors
-    /// The cluster is unavailable.
+    /// As [`Self::apply`], or the cluster is unavailable.
     pub async fn start(
         jobs: &'s JobManager,
         caller: &Caller,
@@ -39,7 +39,7 @@ impl<'s> Simulation<'s> {
         for chunk in state.jobs.pending(job) {
             let lines: Vec<Line> = encoding::decode(&chunk.lines).unwrap_or_default();
             for requests in lines.iter().filter_map(|line| line.requests.as_ref().ok()) {
-                simulation.apply(requests).await;
+                simulation.apply(requests).await?;
             }
         }
         Ok(simulation)
@@ -57,7 +57,10 @@ impl<'s> Simulation<'s> {
     }
 
     /// Applies the requests of one line, up to the first refusal, which it returns.
-    pub async fn apply(&self, requests: &[Request]) -> Option<Refusal> {
+    ///
+    /// # Errors
+    /// [`Refusal::AdminLockout`]. It ends the upload, because nobody could confirm it while the job runs.
+    pub async fn apply(&self, requests: &[Request]) -> Result<Option<Refusal>, ServiceError> {
         // Nothing below waits, and a long upload must not monopolize its thread.
         tokio::task::coop::consume_budget().await;
         for request in requests.iter().cloned() {
@@ -73,10 +76,12 @@ impl<'s> Simulation<'s> {
                 quotas: Default::default(),
                 credential: None,
             };
-            if let Ok(Err(refusal)) = self.backend.write(&self.caller, proposal).await {
-                return Some(refusal);
+            match self.backend.write(&self.caller, proposal).await {
+                Ok(Err(refusal)) => return Ok(Some(refusal)),
+                Err(error @ ServiceError::Refused(Refusal::AdminLockout(_))) => return Err(error),
+                Ok(Ok(_)) | Err(_) => {}
             }
         }
-        None
+        Ok(None)
     }
 }

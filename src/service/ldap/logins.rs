@@ -158,7 +158,10 @@ impl LdapManager {
             Ok(Attempt::NoEntry) => None,
             Ok(Attempt::Denied(verdict)) => Some(verdict),
             Ok(Attempt::Accepted(found, peer)) => {
-                let caller = Caller::new("directory", peer, "LDAP");
+                let caller = Caller {
+                    refuses_lockout: false,
+                    ..Caller::new("directory", peer, "LDAP")
+                };
                 let updated = self.update_account(&caller, name, entry, *found, password);
                 Some(updated.await?)
             }

@@ -23,7 +23,7 @@ use std::sync::Arc;
 use futures_util::FutureExt;
 use hearth_actors::Transition;
 use hearth_base::scopes::Scope;
-use hearth_state::atomic::{AdminAccess, AdminLockout};
+use hearth_state::atomic::AdminLockout;
 use hearth_state::{Refusal, RequestId, State};
 use tokio::sync::Semaphore;
 
@@ -35,12 +35,10 @@ pub use self::items::{
 };
 pub use self::kind::Kind;
 pub use self::report::{ChangeAction, ChangeReport, FieldChange, ItemChange, ItemWarning, Lockout};
-use crate::auth::credentials::is_allowed_address;
 use crate::federation::FederationManager;
 use crate::groups::GroupManager;
 use crate::patch::PatchManager;
 use crate::patch::change::{Entries, Stopped, refused_part};
-use crate::properties::API_ENABLED;
 use crate::property_manager::PropertyManager;
 use crate::rooms::RoomManager;
 use crate::shared_bookmarks::SharedBookmarkManager;
@@ -56,9 +54,7 @@ static REVIEW_THREAD: Semaphore = Semaphore::const_new(1);
 pub enum Mode {
     /// Only report. It needs neither the permission to write nor the values of secrets.
     Diff,
-    Apply {
-        allows_lockout: bool,
-    },
+    Apply,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -71,15 +67,6 @@ pub struct Options {
 impl Options {
     fn is_real(self, caller: &Caller) -> bool {
         self.mode != Mode::Diff && !caller.is_dry_run()
-    }
-
-    fn allows_lockout(self) -> bool {
-        !matches!(
-            self.mode,
-            Mode::Apply {
-                allows_lockout: false
-            }
-        )
     }
 }
 
@@ -172,7 +159,7 @@ impl ManifestManager {
         let mut actual = None;
         if let Some(entries) = prepared.entries.take() {
             // The parts of a split change were checked for a lockout together.
-            let allows_lockout = !entries.is_one_change() || options.allows_lockout();
+            let allows_lockout = !entries.is_one_change() || !caller.refuses_lockout;
             let executed = self
                 .patches
                 .execute_entries(caller, entries, allows_lockout)
@@ -215,8 +202,10 @@ impl ManifestManager {
             draft,
         };
 
-        // The state machine checks one entry itself, but does not know the caller's address.
-        if !(is_real && entries.is_one_change()) || shuts_out(caller, &prepared.expected) {
+        // The state machine checks one entry itself, but knows only the lockouts that end a role.
+        if !(is_real && entries.is_one_change())
+            || self.lockout(caller, &prepared.expected).is_some()
+        {
             prepared.expected = self
                 .rehearse(caller, &prepared, entries.clone(), options)
                 .await?;
@@ -239,7 +228,7 @@ impl ManifestManager {
         let before = &prepared.draft.states.before;
         let rehearsing = match options.mode {
             Mode::Diff => caller.previewing(before),
-            Mode::Apply { .. } => Caller {
+            Mode::Apply => Caller {
                 idempotency_key: None,
                 ..caller.clone()
             }
@@ -265,7 +254,7 @@ impl ManifestManager {
             after: self.backend.local_for(&rehearsing),
         };
         match self.lockout(caller, &states) {
-            Some(lockout) if !options.allows_lockout() => {
+            Some(lockout) if options.mode == Mode::Apply && caller.refuses_lockout => {
                 Err(ServiceError::from(Refusal::AdminLockout(lockout)).into())
             }
             _ => Ok(states),
@@ -273,11 +262,7 @@ impl ManifestManager {
     }
 
     fn lockout(&self, caller: &Caller, states: &Transition) -> Option<AdminLockout> {
-        let access =
-            |state: &State| AdminAccess::of(state, &caller.authority, self.backend.domain());
-        let by_role = access(&states.before).lockout(access(&states.after));
-
-        by_role.or(shuts_out(caller, states).then_some(AdminLockout::OwnRole))
+        self.backend.lockout(caller, &states.before, &states.after)
     }
 
     /// `actual` has the states around the real change, if there was one and this node has seen it.
@@ -303,10 +288,4 @@ impl ManifestManager {
         report.lockout = self.lockout(caller, states).map(Into::into);
         report
     }
-}
-
-/// Whether the API's settings no longer admit the caller. They do not apply to the local socket.
-fn shuts_out(caller: &Caller, Transition { before, after }: &Transition) -> bool {
-    let admits = |state| API_ENABLED.get(state) && is_allowed_address(state, caller.address);
-    caller.authenticated.is_some() && admits(before) && !admits(after)
 }

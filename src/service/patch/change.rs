@@ -82,7 +82,7 @@ impl PatchManager {
 
         let change = Change {
             requests: vec![part],
-            allows_lockout: true,
+            allows_lockout: !caller.refuses_lockout,
         };
         let executed = self.backend.execute(Request::change(caller, change)).await;
         executed.map_err(|error| refused_part(error).1)
@@ -104,6 +104,8 @@ impl PatchManager {
             // A retry computes the earlier entries anew, so only the last one is recorded under the key.
             let caller = Caller {
                 idempotency_key: caller.idempotency_key.filter(|_| applied + 1 == count),
+                // The entries were checked together.
+                refuses_lockout: false,
                 ..caller.clone()
             };
             let (items, mut requests): (Vec<_>, Vec<_>) =

@@ -93,8 +93,8 @@ properties! {
     API_ALLOWED_IPS: List = "plugin.restapi.allowedIPs", List::new("", checks::ip_range);
     /// Whether creating a room also creates its chat service.
     API_CREATE_SERVICES: Flag = "plugin.restapi.muc.create-missing-services.enabled", Flag::new(true).or_default();
-    /// Whether the User Service is enabled; if unset, the configuration file decides.
-    USER_SERVICE_ENABLED: OptionalFlag = "plugin.userservice.enabled", OptionalFlag;
+    /// Whether the User Service is enabled. The configuration file can also disable it.
+    USER_SERVICE_ENABLED: Flag = "plugin.userservice.enabled", Flag::new(true);
     /// Whether one-to-one chats are archived. If not, a message is kept for a day, or until it is delivered.
     ARCHIVE_CHATS: Flag = stored::ARCHIVE_CHATS, Flag::new(true);
     /// Days to keep the archived messages of chats and rooms; 0 keeps them forever. If unset, archive_days in the configuration file applies.

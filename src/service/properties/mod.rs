@@ -6,6 +6,7 @@ pub(crate) mod ice_server;
 pub(crate) mod ldap;
 pub mod property;
 pub mod registry;
+pub mod restrictions;
 pub(crate) mod search_field;
 pub mod topics;
 pub mod types;
@@ -18,9 +19,12 @@ pub use checks::is_origin;
 use hearth_base::jid::Domain;
 use hearth_state::properties::CLUSTER_KEY;
 pub use property::Property;
-pub use validation::{invalid_values, validate, warn_about_invalid_values, warning};
+pub use validation::{
+    check_applicable, invalid_values, validate, warn_about_invalid_values, warning,
+};
 pub(crate) use values::{
-    MASK, awaiting_restart, is_flag_or_number, list_contains_user, startup_values,
+    MASK, awaiting_restart, is_allowed_address, is_flag_or_number, list_contains_user,
+    startup_values,
 };
 pub use values::{
     displayed_stored_value, displayed_value, exists, is_listed, is_masked, is_secret_key, keys,

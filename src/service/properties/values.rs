@@ -2,16 +2,18 @@
 //! masked.
 
 use std::borrow::Cow;
+use std::net::IpAddr;
 
+use hearth_base::addresses::AddressList;
 use hearth_base::jid::BareJid;
 use hearth_base::userref::{Reference, reference};
 use hearth_state::State;
 use hearth_state::properties::is_secret;
 
-use super::Values;
 use super::property::{Kind, Property};
 use super::registry::{self, REGISTRY};
 use super::types::List;
+use super::{API_ALLOWED_IPS, Values};
 
 /// What is shown instead of a secret.
 pub(crate) const MASK: &str = "***";
@@ -37,6 +39,12 @@ pub(crate) fn list_contains_user(state: &State, list: &Property<List>, user: &Ba
         }
         Reference::GroupOrName(_) => false,
     })
+}
+
+/// Whether clients of this address may use the API and the console.
+pub(crate) fn is_allowed_address(state: &State, address: IpAddr) -> bool {
+    let allowed = API_ALLOWED_IPS.get(state).as_str();
+    AddressList::parse(allowed).allows(address)
 }
 
 /// Whether the property is stored, or known without being stored.

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 pub use self::lockout::{AdminAccess, AdminLockout};
 use crate::encoding::DecodeError;
 use crate::jobs::Request;
-use crate::{Collection, Context, Output, ReadSet, Records, Refusal};
+use crate::{Collection, Context, Output, ReadSet, Records, Refusal, lockouts, users};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
@@ -50,6 +50,17 @@ pub fn can_contain(command: &crate::Command) -> bool {
             | Federation(_)
             | CommunicationRules(_)
             | Properties(_)
+    )
+}
+
+/// Whether the command can end the administrative access of one account. From format 8 on, a change can contain it, so
+/// that the state machine checks it for an [`AdminLockout`].
+pub fn ends_access(command: &crate::Command) -> bool {
+    use crate::Command::{Lockouts, Users};
+    matches!(
+        command,
+        Users(users::Command::Delete(_) | users::Command::SetDelegation(_))
+            | Lockouts(lockouts::Command::Lock(_))
     )
 }
 

@@ -54,6 +54,29 @@ proptest! {
             prop_assert_eq!(records_of(&together.state, collection), records_of(expected, collection));
         }
     }
+
+    #[test]
+    fn an_account_ends_within_a_change_as_it_does_alone(history in arbitrary::proposals(60), deletes in any::<bool>()) {
+        let mut before = empty();
+        for (index, proposal) in (1..).zip(history) {
+            before.apply(index, proposal.into());
+        }
+        let ann = crate::testing::name("ann");
+        let command = match deletes {
+            true => crate::Command::Users(users::Command::Delete(ann)),
+            false => crate::Command::Lockouts(lockouts::Command::Lock(ann)),
+        };
+
+        let mut alone = World { state: before.clone() };
+        let mut within = World { state: before };
+        let is_applied = alone.apply(command.clone()).outcome.is_ok();
+        prop_assert_eq!(within.apply(change([command], true)).outcome.is_ok(), is_applied);
+
+        use CollectionId::*;
+        for collection in [Users, Lockouts, Groups, Rooms, Rosters, Sessions, Properties, Keys, Logins, Cleanups] {
+            prop_assert_eq!(records_of(&within.state, collection), records_of(&alone.state, collection));
+        }
+    }
 }
 
 #[test]
@@ -80,6 +103,31 @@ fn a_change_that_leaves_no_administrator_must_allow_that() {
             .outcome
             .is_ok()
     );
+}
+
+#[test]
+fn a_deletion_or_a_lock_in_a_change_spares_the_last_administrator() {
+    let name = crate::testing::name;
+    let delete = |user| crate::Command::Users(users::Command::Delete(name(user)));
+    let lock = |user| crate::Command::Lockouts(lockouts::Command::Lock(name(user)));
+
+    for (first, last) in [(delete("ann"), lock("bob")), (lock("ann"), delete("bob"))] {
+        let mut world = World::with_users(&["ann", "bob"]);
+        let (key, value) = (
+            properties::ADMINS.into(),
+            "ann@example.org,bob@example.org".into(),
+        );
+        world
+            .apply(properties::Command::Set { key, value })
+            .outcome
+            .unwrap();
+
+        world.apply(change([first], false)).outcome.unwrap();
+        assert_eq!(
+            world.apply(change([last], false)).outcome,
+            Err(Refusal::AdminLockout(AdminLockout::NoAdministrator))
+        );
+    }
 }
 
 #[test]

@@ -167,7 +167,9 @@ fn keys_and_tokens_bypass_the_gate_and_earn_no_exemption() {
 fn a_secret_in_the_form_of_basic_credentials_is_exempt_too() {
     let node = start("");
     let secret = STANDARD.encode("script:word");
-    node.set_property("plugin.restapi.secret", &secret);
+    node.api()
+        .patch("/properties", json!({"plugin.restapi.secret": secret}))
+        .ok();
     let home = Visitor::new(&node, 1);
     assert_eq!(api_secret(home, "", &secret), Accepted);
 
@@ -248,7 +250,12 @@ fn a_failing_script_does_not_lock_out_a_working_one_after_the_secret_has_changed
     }
     node.run_worker("known-networks");
 
-    node.set_property("plugin.restapi.secret", "the-next-secret");
+    node.api()
+        .patch(
+            "/properties",
+            json!({"plugin.restapi.secret": "the-next-secret"}),
+        )
+        .ok();
     check_undecided(working, guessing, "the-next-secret");
 }
 

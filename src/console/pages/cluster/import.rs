@@ -175,8 +175,6 @@ fn start_import(call: &Call, upload: Arc<Upload>) -> Result<()> {
     let console = Arc::clone(&call.console);
     let caller = Caller {
         idempotency_key: None,
-        // It runs in the background, where nobody could answer.
-        refuses_lockout: false,
         ..call.caller()
     };
     console.import.begin(&call.viewer.token);

@@ -15,7 +15,7 @@ use serde_json::{Map, Value, json};
 
 use super::by_name;
 use super::membership::role_name;
-use crate::context::call::{Call, LOCKOUT_FIELD};
+use crate::context::call::Call;
 use crate::context::content::FormOutcome;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
@@ -196,9 +196,7 @@ async fn apply(call: &Call, manifest: &Value) -> Result<ChangeReport> {
     let manifest = manifest.map_err(|error| ServiceError::Internal(error.to_string()))?;
 
     let options = Options {
-        mode: Mode::Apply {
-            allows_lockout: call.form.has(LOCKOUT_FIELD),
-        },
+        mode: Mode::Apply,
         prune: false,
     };
     Ok(call

@@ -83,11 +83,7 @@ fn status(state: &State) -> Markup {
 }
 
 pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
-    // A sync cannot stop halfway for a question, and holds back a large removal by itself.
-    let caller = hearth_service::Caller {
-        refuses_lockout: false,
-        ..call.caller()
-    };
+    let caller = call.caller();
     let service = call.service();
     let outcome = match call.form.get("do") {
         "check" => {

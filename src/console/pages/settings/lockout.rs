@@ -1,7 +1,7 @@
 //! Refuses a change of settings that would lock its author out of the console.
 //!
 //! A form first makes its change in a dry run, and the rules that admit a request are applied to
-//! the result. Only a full administrator can change who is one, so there is always one left.
+//! the result. Whether anybody can log in again afterwards is checked by the service, for every write.
 
 use hearth_base::jid::BareJid;
 use hearth_service::Caller;

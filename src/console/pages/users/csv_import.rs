@@ -153,6 +153,11 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
         ("import", Step::Previewed(list)) if list.id == call.form.get(UPLOAD_ID) => {
             let (console, caller, uploader) =
                 (Arc::clone(&call.console), call.caller(), uploader.clone());
+            let importer = &call.service().csv_import;
+            importer
+                .check(&caller, list.users.clone(), list.rules)
+                .await?;
+
             let done = Arc::new(AtomicUsize::new(0));
             lists.set(&uploader, Step::Running(Arc::clone(&done)));
             tracing::info!(import = %list.id, "starting a CSV import");
@@ -235,7 +240,7 @@ async fn read(call: &mut Call, request: &HttpRequest, payload: Payload) -> Resul
         .map_err(|error| PageError::invalid(error.to_string()))?;
     let caller = Caller {
         idempotency_key: None,
-        // It runs in the background, where nobody could answer.
+        // The question comes when the import is started.
         refuses_lockout: false,
         ..call.caller()
     };

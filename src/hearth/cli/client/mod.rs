@@ -18,6 +18,7 @@ use hearth_base::ids;
 use hearth_base::secrets::Secret;
 use hearth_rest::entities::format_of;
 use hearth_rest::error::ErrorKind;
+use hearth_rest::routes::Base;
 use node::Node;
 pub(crate) use response::ApiResponse;
 use rustix::io::Errno;
@@ -26,7 +27,7 @@ use ureq::{Agent, AsSendBody};
 
 use super::Failure;
 use super::failure::{Status, is_error, refusal};
-use super::prompt::confirm_lockout;
+use super::prompt::LockoutConsent;
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 /// The applied log index of a local read.
@@ -34,6 +35,9 @@ const APPLIED: HeaderName = HeaderName::from_static("x-hearth-applied");
 
 /// The query parameter of a dry run.
 const DRY_RUN: &str = "dryRun=true";
+
+/// The query parameter that confirms a lockout.
+pub(crate) const CONFIRM_LOCKOUT: &str = "confirmLockout=true";
 
 /// A client for a list of nodes, which are tried in order.
 #[derive(Clone)]
@@ -45,8 +49,8 @@ pub(crate) struct Client {
     authorization: Option<Secret>,
     /// Whether writes are sent as dry runs.
     dry_run: bool,
-    /// Whether the user is asked before a write that locks them or all administrators out.
-    asks_before_lockout: bool,
+    /// Set for a command whose writes can lock the user or all administrators out.
+    lockout_consent: Option<LockoutConsent>,
 }
 
 /// A request to the API.
@@ -153,7 +157,7 @@ impl Client {
             nodes: nodes.collect::<Result<_, Failure>>()?,
             authorization,
             dry_run: false,
-            asks_before_lockout: false,
+            lockout_consent: None,
         })
     }
 
@@ -164,9 +168,9 @@ impl Client {
     }
 
     #[must_use]
-    pub(crate) fn asking_before_lockout(self, asks_before_lockout: bool) -> Self {
+    pub(crate) fn with_lockout_consent(self, lockout_consent: Option<LockoutConsent>) -> Self {
         Self {
-            asks_before_lockout,
+            lockout_consent,
             ..self
         }
     }
@@ -210,14 +214,23 @@ impl Client {
     /// # Errors
     /// No node can be reached, or the response is an error.
     pub(crate) fn execute(&self, api_request: &ApiRequest) -> Result<ApiResponse, Failure> {
-        match self.execute_unasked(api_request) {
-            Err(failure)
-                if self.asks_before_lockout && is_error(&failure, ErrorKind::AdminLockout) =>
-            {
-                confirm_lockout(&failure)?;
-                self.clone()
-                    .asking_before_lockout(false)
-                    .execute_unasked(api_request)
+        let Some(consent) = self
+            .lockout_consent
+            .as_ref()
+            .filter(|_| !api_request.is_read())
+        else {
+            return self.execute_unasked(api_request);
+        };
+
+        // Openfire's API asks the holder of the shared secret only on request.
+        let result = match api_request.path.starts_with(Base::Openfire.path()) {
+            true => self.execute_unasked(&api_request.with("confirmLockout=false")),
+            false => self.execute_unasked(api_request),
+        };
+        match result {
+            Err(failure) if is_error(&failure, ErrorKind::AdminLockout) => {
+                consent.obtain(&failure)?;
+                self.execute_unasked(&api_request.with(CONFIRM_LOCKOUT))
             }
             result => result,
         }
@@ -298,9 +311,6 @@ impl Client {
         }
         if let Some(key) = key {
             request = request.header(IDEMPOTENCY_KEY, key);
-        }
-        if self.asks_before_lockout && !api_request.is_read() {
-            request = request.header("prefer", "lockout=refuse");
         }
         if let Some((name, tag)) = &api_request.condition {
             request = request.header(name, tag);

@@ -2,9 +2,10 @@
 
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 
-use crate::cli::arguments::{DRY_RUN, YES};
+use crate::cli::arguments::{CONFIRM_LOCKOUT, DRY_RUN};
 use crate::cli::connect_options::ConnectOptions;
 use crate::cli::output::Output;
+use crate::cli::prompt::LockoutConsent;
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::Verb;
 use crate::cli::{Failure, request};
@@ -59,14 +60,14 @@ impl Resource {
             .find(|verb| verb.name == name.trim_start());
         let verb = verb.ok_or("there is no such command")?;
         let is_dry_run = matches!(sub_matches.try_get_one::<bool>(DRY_RUN), Ok(Some(true)));
-        let is_confirmed = matches!(sub_matches.try_get_one::<bool>(YES), Ok(Some(true)));
+        let consent = verb
+            .can_lock_out()
+            .then(|| LockoutConsent::new(sub_matches.get_flag(CONFIRM_LOCKOUT), is_dry_run));
         let shell = CommandContext {
             client: ConnectOptions::from_arg_matches(sub_matches)?
                 .client()?
                 .with_dry_run(is_dry_run)
-                .asking_before_lockout(
-                    crate::cli::prompt::is_interactive() && !is_dry_run && !is_confirmed,
-                ),
+                .with_lockout_consent(consent),
             output: Output::from_arg_matches(sub_matches)?,
         };
         shell.output.check_fields(verb.columns)?;

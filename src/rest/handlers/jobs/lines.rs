@@ -141,7 +141,7 @@ async fn simulate(
     requests: &[Request],
 ) -> Result<()> {
     let before = simulation.fork();
-    let Some(refusal) = simulation.apply(requests).await else {
+    let Some(refusal) = simulation.apply(requests).await? else {
         return Ok(());
     };
 

@@ -84,7 +84,7 @@ impl QueryValue for OnError {
 /// # Errors
 /// - `NotAllowed`: too many jobs are active, or they hold too much pending data.
 /// - `IdempotencyKeyReused`: the job of this `Idempotency-Key` has different lines.
-#[endpoint(POST "/hearth/v1/jobs", JOBS)]
+#[endpoint(POST "/hearth/v1/jobs", JOBS, can_lock_out)]
 async fn create(
     call: &Call,
     Query(query): Query<Submission>,

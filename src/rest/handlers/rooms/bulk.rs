@@ -141,7 +141,7 @@ async fn get(call: &Call, room: BulkRoom, view: Query<View>) -> Result<Encoded<C
 ///
 /// # Errors
 /// - `IllegalArgument`
-/// - `RoomNotAllowed`
+/// - `NotPermitted`
 /// - `ServiceNotFound`
 /// - `GroupNotFound`
 /// - `NotAllowed`: a JID is in two lists, no owner would be left, or there are too many rooms or affiliations.

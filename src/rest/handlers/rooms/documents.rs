@@ -71,7 +71,7 @@ async fn get(call: &Call, room: RoomPath) -> Result<Json<RoomDocument>> {
 /// - `GroupNotFound`
 /// - `ServiceNotFound`
 /// - `RoomNotFound`
-/// - `RoomNotAllowed`
+/// - `NotPermitted`
 /// - `NotAllowed`: no owner would be left, or there are too many rooms or affiliations.
 #[endpoint(PATCH "/hearth/v1/rooms/{roomName}", ROOMS, version(item), merge_patch)]
 async fn patch(
@@ -94,7 +94,7 @@ async fn patch(
             .patch_room(&call.caller, &address, &body, invite.send_invitations.0);
     patched.await.reword(|error| match error {
         ServiceError::Refused(Refusal::RoomForbidden(_)) => {
-            Some(RoomNotAllowed.with(error.to_string(), &room.name))
+            Some(NotPermitted.with(error.to_string(), &room.name))
         }
         error => suggest_name(call, error),
     })?;

@@ -124,7 +124,7 @@ async fn list(
 /// - `IllegalArgument`, `Could not create the channel: …`: the name is missing or invalid, or a role or the name of the
 ///   service is invalid. Alternatively, the message names the field that is too long.
 /// - `IllegalArgument`, `Unable to parse value as jid: …`
-/// - `RoomNotAllowed`, `Could not create the channel`
+/// - `NotPermitted`, `Could not create the channel`
 /// - `ServiceNotFound`
 /// - `GroupNotFound`
 /// - `NotAllowed`, `Could not create the channel`: a JID is in two lists, or there are too many rooms or affiliations.
@@ -192,7 +192,7 @@ fn redactor(call: &Call) -> impl Fn(ChatRoom<'_>) -> ChatRoom<'_> + use<> {
 /// # Errors
 /// - `IllegalArgument`, `Could not update the channel. The room name is different to the entity room name.`
 /// - `IllegalArgument`, `Could not update the channel: …`, or `Unable to parse value as jid: …`
-/// - `RoomNotAllowed`, `Could not update the channel`
+/// - `NotPermitted`, `Could not update the channel`
 /// - `ServiceNotFound`
 /// - `GroupNotFound`
 /// - `NotAllowed`, `Could not update the channel`: a JID is in two lists, no owner would be left, or there are too many
@@ -249,9 +249,7 @@ async fn put(
     let Flag(invite) = invite.send_invitations;
     let stored = rooms.put_room(&call.caller, service, form, intent, invite);
     let kept = stored.await.reword(|error| match error {
-        ServiceError::Refused(Refusal::RoomForbidden(_)) => {
-            Some(RoomNotAllowed.with(failure, &name))
-        }
+        ServiceError::Refused(Refusal::RoomForbidden(_)) => Some(NotPermitted.with(failure, &name)),
         ServiceError::Refused(Refusal::AffiliatesTwice(_) | Refusal::TooMany(_)) => {
             Some(NotAllowed.with(failure, &name))
         }

@@ -121,16 +121,17 @@ impl LdapManager {
         let mut run = SyncRun {
             manager: self,
             settings,
-            caller: match caller {
-                None => Caller::new("directory", connection.peer, "LDAP"),
-                // The caller only triggers the sync. The changes come from the directory, so they
-                // have full authority.
-                Some(caller) => Caller {
-                    authority: Authority::Full,
-                    idempotency_key: None,
-                    condition: None,
-                    ..caller.clone()
-                },
+            // A caller only triggers the sync. The changes come from the directory, so they have full
+            // authority, and a revocation there waits for no confirmation.
+            caller: Caller {
+                authority: Authority::Full,
+                idempotency_key: None,
+                condition: None,
+                refuses_lockout: false,
+                ..match caller {
+                    Some(caller) => caller.clone(),
+                    None => Caller::new("directory", connection.peer, "LDAP"),
+                }
             },
             known: present_users(&state).count(),
             phase: Phase::Planning {

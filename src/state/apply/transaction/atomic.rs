@@ -127,7 +127,9 @@ impl Run<'_> {
         audit: Option<NewEntry>,
         allowed: Result<(), Refusal>,
     ) -> Result<(), Refusal> {
-        if !atomic::can_contain(&command) {
+        let rules = self.transaction.cx.rules();
+        let is_guarded = rules.guards_last_administrator() && atomic::ends_access(&command);
+        if !atomic::can_contain(&command) && !is_guarded {
             return Err(Refusal::NotAtomic);
         }
 

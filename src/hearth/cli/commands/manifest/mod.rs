@@ -31,10 +31,11 @@ use self::body::Body;
 use self::print::Tense;
 use self::send::send;
 use self::source::Manifest;
-use crate::cli::client::{ApiRequest, Client};
+use crate::cli::client::{ApiRequest, CONFIRM_LOCKOUT, Client};
 use crate::cli::connect_options::ConnectOptions;
 use crate::cli::failure::is_error;
-use crate::cli::{Failure, Status, print_stdout, prompt, refusal, request};
+use crate::cli::prompt::LockoutConsent;
+use crate::cli::{Failure, Status, print_stdout, refusal, request};
 
 /// How many errors are printed.
 const ERRORS_MAX: usize = 20;
@@ -68,6 +69,9 @@ enum Action {
         /// Confirm the deletions of --prune and of items that are null.
         #[arg(long, short)]
         yes: bool,
+        /// Make the change even if it locks you or all administrators out.
+        #[arg(long)]
+        confirm_lockout: bool,
         /// Check your permissions too, and print the changes without making them.
         #[arg(long)]
         dry_run: bool,
@@ -159,6 +163,7 @@ impl Command {
             Action::Apply {
                 comparison,
                 yes,
+                confirm_lockout,
                 dry_run,
             } => {
                 let is_confirmed = yes || dry_run;
@@ -175,8 +180,8 @@ impl Command {
                 }
 
                 let request = comparison.request(&api::manifest::APPLY);
-                let asks = prompt::is_interactive() && !dry_run;
-                let mut report = apply(&client.with_dry_run(dry_run), &request, &body, asks)?;
+                let consent = LockoutConsent::new(confirm_lockout, dry_run);
+                let mut report = apply(&client.with_dry_run(dry_run), &request, &body, &consent)?;
                 let tense = if dry_run {
                     Tense::Planned
                 } else {
@@ -188,22 +193,19 @@ impl Command {
     }
 }
 
-/// With `asks`, the user has to confirm a lockout. Nobody could answer in a pipeline, so the report only warns of it.
 fn apply(
     client: &Client,
     request: &ApiRequest,
     body: &Body,
-    asks: bool,
+    consent: &LockoutConsent,
 ) -> Result<ChangeReport, Failure> {
-    if asks {
-        match send(client, request, body) {
-            Err(failure) if is_error(&failure, ErrorKind::AdminLockout) => {
-                prompt::confirm_lockout(&failure)?
-            }
-            result => return result,
+    match send(client, request, body) {
+        Err(failure) if is_error(&failure, ErrorKind::AdminLockout) => {
+            consent.obtain(&failure)?;
+            send(client, &request.with(CONFIRM_LOCKOUT), body)
         }
+        result => result,
     }
-    send(client, &request.with("confirmLockout=true"), body)
 }
 
 /// Prints the first of `count` errors, and fails if there are any.
