@@ -77,7 +77,8 @@ def test_the_sample_gives_the_answers_of_its_release(source):
     load(node, sample)
     node.resume()
     try:
-        found = {path: get(node, path) for path in recorded}
+        # Openfire's list no longer has `plugin.restapi.*`.
+        found = {path: get(node, path) for path in recorded} | {PROPERTIES: get(node, "/hearth/v1/effective-properties")}
         # Later releases know more properties, and a restore adds to the audit log.
         for path in (PROPERTIES, AUDIT_LOG):
             current = entries(found.pop(path))
