@@ -210,7 +210,7 @@ impl Files {
         self.by_number.iter().map(|(number, file)| (*number, file))
     }
 
-    /// One owner's files with their numbers.
+    /// One owner's files with their numbers, except those that the server keeps for a deleted account.
     pub fn of<'s>(&'s self, owner: &'s Owner) -> impl Iterator<Item = (u64, &'s Arc<File>)> {
         let numbers = self.by_owner.get(owner);
         numbers.filter_map(|number| Some((*number, self.get(*number)?)))
@@ -297,7 +297,11 @@ impl Files {
         Some(file)
     }
 
+    /// The server has not uploaded such a file, so it leaves the index from which the daily quota is computed.
     fn set_former_owner(&mut self, number: u64, former_owner: FormerOwner) {
+        if let Some(file) = self.by_number.get(&number) {
+            self.by_owner.remove(&file.owner, &number);
+        }
         self.former_owners.insert(number, former_owner);
         self.by_former_owner.insert(former_owner, number);
     }
@@ -306,10 +310,12 @@ impl Files {
     fn keep(&mut self, cx: &Context, user: Localpart, created: Timestamp) {
         let former_owner = FormerOwner::new(cx, &user, created);
         let files = self.take(user);
-        for (number, _) in &files {
-            self.set_former_owner(*number, former_owner);
-        }
+        let numbers = Vec::from_iter(files.iter().map(|(number, _)| *number));
+
         self.give(files, &Owner::Domain(cx.domain.clone()));
+        for number in numbers {
+            self.set_former_owner(number, former_owner);
+        }
     }
 
     /// Reverses [`Self::keep`].
