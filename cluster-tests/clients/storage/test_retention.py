@@ -33,9 +33,9 @@ def cluster_with_history(cleanup, folder, binary=""):
     return nodes
 
 
-def add_history(node, folder):
+def add_history(node, folder, ages=AGES):
     create_user(node, "ann")
-    rows = [{**message("ann", "ann", body), "sentdate": int(time.time() - days * 86400) * 1000} for body, days in AGES.items()]
+    rows = [{**message("ann", "ann", body), "sentdate": int(time.time() - days * 86400) * 1000} for body, days in ages.items()]
     run(node, write_dump(folder, EXTERNAL_USERS, ofmessagearchive=rows), "--yes")
 
 
@@ -112,6 +112,14 @@ def test_a_restored_cluster_deletes_more_only_after_a_confirmation(cleanup, tmp_
     cli_output(node, "cluster", "confirm-retention", "--yes")
     eventually(lambda: kept(node) == list(AGES)[1:], "the purge")
     assert "archive_days" not in warnings(node)
+
+
+def test_the_count_is_by_the_real_time_although_the_newest_message_is_old(cleanup, tmp_path):
+    node = Node().serving()
+    cleanup.callback(node.kill)
+    add_history(node, tmp_path, {"old": 30})
+    cli_output(node, "property", "set", "conversation.maxAge", 9)
+    assert node.api("GET", "/cluster/retention", own=True).json()["deletes"]["messages"] == 1
 
 
 @pytest.mark.needs("release")

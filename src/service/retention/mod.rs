@@ -162,7 +162,7 @@ impl RetentionManager {
             limits_in_force(&self.backend, state),
             requested_limits(state, plan.requested),
         ];
-        let shortening = self.shortening(state, limits, self.now(state)).await?;
+        let shortening = self.shortening(state, limits, Timestamp::now()).await?;
         Ok(shortening.map(|one| one.deletes).unwrap_or_default())
     }
 
@@ -186,7 +186,7 @@ impl RetentionManager {
         }
 
         let limits = [limits_in_force(&self.backend, state), new];
-        self.shortening(state, limits, self.now(state)).await
+        self.shortening(state, limits, Timestamp::now()).await
     }
 
     /// Ends the delay of the limits that [`Self::preview`] has shown. If others are set by now, they stay delayed.
@@ -341,7 +341,7 @@ impl RetentionManager {
                 format!("at {}, or earlier if you confirm it", hold.until.to_stamp()),
             ),
             false => (
-                self.now(&state),
+                Timestamp::now(),
                 "once you confirm it, because this cluster was restored or recovered".to_owned(),
             ),
         };

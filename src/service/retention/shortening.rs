@@ -100,6 +100,8 @@ fn amount(number: u64, singular: &str, plural: &str) -> String {
 
 impl RetentionManager {
     /// What the `new` limits delete at the time `at`, beyond what the `old` ones do. `None` if none of them is shorter.
+    ///
+    /// `at` is the real time. The expiry's own time can lag, after an import or a jump of the clock, but that only postpones a deletion.
     pub(super) async fn shortening(
         &self,
         state: &Arc<State>,

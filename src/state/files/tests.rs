@@ -47,7 +47,10 @@ fn files_follow_their_owner() {
     let kept = world.state.files.with_id(&FileId([1; 16])).unwrap();
     assert!(matches!(kept.owner, Owner::Domain(_)));
     assert_eq!(world.state.files.bytes(), 30);
-    let upload = world.state.files.admit(&kept.owner, LIMITS.day, &LIMITS, Timestamp(0));
+    let upload = world
+        .state
+        .files
+        .admit(&kept.owner, LIMITS.day, &LIMITS, Timestamp(0));
     assert_eq!(upload, Ok(()), "it uses none of the server's daily quota");
     world.apply(lockouts::Command::Lock(name("bob")));
     assert_eq!(
