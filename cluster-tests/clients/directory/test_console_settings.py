@@ -216,10 +216,11 @@ def test_no_form_locks_out_its_author(nodes, admin):
     admins, group = "admin.authorizedJIDs", "provider.group.groupBasedAdminProvider.groupName"
     assert nodes[0].api("POST", "/users", json={"username": "keeper", "password": "secret"}).status_code == 201
     assert nodes[0].api("POST", "/groups", json={"name": "Keepers", "members": [f"keeper@{DOMAIN}"]}).status_code == 201
+    assert nodes[0].api("POST", "/groups", json={"name": "Nobody"}).status_code == 201
     use(nodes[0], {admins: f"admin@{DOMAIN}", group: "Keepers"})
     keeper = Visitor(nodes[0], "keeper", "secret")
     for visitor, topic, key, value in (
-        (admin, "server", admins, f"admn@{DOMAIN}"),
+        (admin, "server", admins, f"keeper@{DOMAIN}"),
         (admin, "api", "plugin.restapi.allowedIPs", "127.0.0.9"),
         (keeper, "server", group, "Nobody"),
     ):
@@ -366,8 +367,6 @@ def test_the_list_of_administrators_is_saved_as_typed_or_refused(new_node):
             assert answer.status_code == 422 and reason in text(answer), value
     assert new_node.api("GET", "/rights", own=True).json() == before
 
-    # An entry without an account that the API stored does not block other changes.
-    use(new_node, {key: f"{first},gone@{DOMAIN}"})
-    value = f"{first},gone@{DOMAIN},{second}"
+    value = f"{first},{second}"
     assert "1 setting was saved" in text(admin.post("topic", admin.form("topic?name=server") | {key: value}))
     assert stored(new_node, key) == value

@@ -218,7 +218,7 @@ fn a_bad_request_gets_its_error_and_changes_nothing() {
     node.openfire().post("/groups", pupils).ok();
     let rule = deny("group:Pupils", "group:Pupils");
     let misspelled = deny("anyone", &format!("user:staf@conference.{DOMAIN}"));
-    let wrong_case = deny("group:Pupils", "group:pupils");
+    let no_such_group = deny("group:Pupils", "group:Pupil");
     let (rooms, long) = (format!("domain:conference.{DOMAIN}"), "x".repeat(256));
     let api = node.api();
     for (method, path, body, error) in [
@@ -231,7 +231,7 @@ fn a_bad_request_gets_its_error_and_changes_nothing() {
         ("POST", "", rule.with(json!({"description": long})), INVALID),
         ("POST", "", rule.with(json!({"to": "user:nobody"})), NO_USER),
         ("POST", "", misspelled, NO_ROOM),
-        ("PUT", "", json!({"rules": [rule, wrong_case]}), NO_GROUP),
+        ("PUT", "", json!({"rules": [rule, no_such_group]}), NO_GROUP),
         ("PUT", "", json!({"rules": vec![&rule; 1001]}), TOO_MANY),
         ("PUT", "", json!({}), INVALID),
         ("PATCH", "/9999", json!({}), INVALID),

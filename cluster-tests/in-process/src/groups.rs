@@ -325,7 +325,11 @@ fn a_line_of_a_job_sees_the_names_of_the_lines_before_it() {
     let upload = lines.map(line).join("\n");
 
     let body = Some(("application/x-ndjson", upload.as_bytes()));
-    let job = node.api().send("POST", "/jobs", body).ok();
+    let job = node
+        .api()
+        .query("onError", "continue")
+        .send("POST", "/jobs", body)
+        .ok();
     let path = format!("/jobs/{}", job["id"].str());
     wait_for("the job's last line", Duration::from_secs(10), || {
         let job = node.api().get(&path).ok();

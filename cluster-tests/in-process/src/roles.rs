@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use crate::harness::directory::{Condition, Directory, Entries};
 use crate::harness::{Checked, DOMAIN, Json, TestNode, jid};
+use crate::import::company::{Options, import};
 
 fn group_jid(name: &str) -> String {
     groupjid::encode(name, &Domain::parse(DOMAIN).unwrap()).to_string()
@@ -54,6 +55,10 @@ fn no_route_gives_a_role_to_a_name_that_nobody_has() {
                 .with_status(400);
         }
     }
+
+    let line = json!({"property": {"key": ADMIN_GROUP, "value": "Nobody", "replaces": true}});
+    import(&node, &[line], Options::default());
+    assert_ne!(stored(&node, ADMIN_GROUP), "Nobody");
 
     let rights = json!({"administrator": true, "expires": null});
     node.api()

@@ -70,6 +70,11 @@ impl ImportRun<'_> {
             self.plan_permissions(&key, value, done)
         } else if key == ADMIN_GROUP && self.history.is_released_group(&value) {
             (ImportOutcome::Skipped(Some(REASSIGNED.into())), value)
+        } else if key == ADMIN_GROUP
+            && !value.trim().is_empty()
+            && let Some(reason) = self.group_skip_reason(&value)
+        {
+            (ImportOutcome::Skipped(Some(reason.into())), value)
         } else {
             let old = self.state.properties.value(&key);
             (self.planned_outcome(old.map(|old| old == value)), value)

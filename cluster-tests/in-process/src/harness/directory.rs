@@ -75,6 +75,19 @@ impl Directory {
         Self { address, entries }
     }
 
+    /// Runs `grant` while a directory has these entries, which no sync gets to see. That leaves a role with a name that
+    /// nobody has.
+    pub(crate) fn briefly(node: &TestNode, entries: Entries, grant: impl FnOnce()) {
+        let directory = Self::start(node, Entries::default());
+        node.run_worker(hearth_service::ldap::SYNC_WORKER);
+
+        *directory.entries() = entries;
+        grant();
+        node.openfire()
+            .delete("/system/properties/ldap.host")
+            .assert_status(200);
+    }
+
     /// Changes apply to later connections.
     pub(crate) fn entries(&self) -> MutexGuard<'_, Entries> {
         self.entries.lock().unwrap()

@@ -2,6 +2,7 @@ use cluster_tests::node::PASSWORD as ADMIN_PASSWORD;
 use serde_json::json;
 
 use super::Desk;
+use crate::harness::directory::{Directory, Entries};
 use crate::harness::{Checked, Json, TestNode, body, jid, localpart};
 
 fn room_bodies(node: &TestNode, room: &str) -> String {
@@ -176,7 +177,13 @@ fn only_an_administrator_renames_a_group_into_or_out_of_the_role() {
         ("Admins", "Former", "Admins"),
         ("Clerks", "Future", "Future"),
     ] {
-        node.set_property("provider.group.groupBasedAdminProvider.groupName", role);
+        let entries = Entries {
+            groups: [(0, (role.to_owned(), [].into()))].into(),
+            ..Entries::default()
+        };
+        Directory::briefly(&node, entries, || {
+            node.set_property("provider.group.groupBasedAdminProvider.groupName", role);
+        });
         desk.open(&format!("group?name={from}"))
             .submit("rename", &[("to", to)])
             .says("administrator");

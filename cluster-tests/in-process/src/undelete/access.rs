@@ -5,6 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 use cluster_tests::xmpp::PASSWORD;
 
 use super::*;
+use crate::harness::directory::{Directory, Entries};
 
 const ADMIN_GROUP: &str = "provider.group.groupBasedAdminProvider.groupName";
 
@@ -125,7 +126,11 @@ fn administrative_rights_and_credentials_are_named_and_do_not_return() {
     assert_eq!(names.map(|name| has_api_access(&node, name)), [true; 4]);
     let backup = Backup::of(&node);
     delete_users(&node, &names);
-    set_admins(&["admin", "relisted"]);
+    let entries = Entries {
+        users: [(0, "relisted".to_owned())].into(),
+        ..Entries::default()
+    };
+    Directory::briefly(&node, entries, || set_admins(&["admin", "relisted"]));
 
     assert_has(
         &backup.undelete_missing(&node),
