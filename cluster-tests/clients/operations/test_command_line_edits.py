@@ -305,8 +305,8 @@ def test_a_refused_room_sets_the_exit_status_of_create_many(node):
 def test_the_leniency_of_openfires_routes_gets_a_warning(node):
     cli_output(node, "group", "create", "Sales")
     for command, warning in {
-        "group add sales admin": 'this creates the group sales; did you mean "Sales"?',
-        "group add Sales nobody": "there is no account for nobody",
+        "group add Slaes admin": 'this creates the group Slaes; did you mean "Sales"?',
+        "group edit Sales --member nobody": "there is no account for nobody",
         "room create tea --service=confrence": "this creates the chat service confrence",
     }.items():
         assert f"hearth: warning: {warning}" in run_cli(node, *command.split(), check=True).stderr

@@ -251,7 +251,7 @@ def test_values_are_read_as_people_write_them_and_an_export_has_no_credentials(e
 
 
 def test_a_terminal_asks_before_a_lockout_and_a_script_needs_an_option(empty, tmp_path):
-    node, text = empty(), f"properties: {{admin.authorizedJIDs: nobody@{DOMAIN}}}\n"
+    node, text = empty(), "properties: {admin.authorizedJIDs: ''}\n"
     install_hearth(tmp_path)
     (tmp_path / "chat.yaml").write_text(text)
 

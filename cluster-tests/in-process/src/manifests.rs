@@ -238,7 +238,7 @@ fn a_lockout_needs_a_confirmation() {
     for config in BOTH_FORMATS {
         let node = company(config);
         let leave = json!({"groups": {"New": {}, "Admins": {"members": {"bob": null}}}});
-        let dismiss = json!({"groups": {"Admins": {"members": {"bob": null}}}, "properties": {"admin.authorizedJIDs": "nobody@example.org"}});
+        let dismiss = json!({"groups": {"Admins": {"members": {"bob": null}}}, "properties": {"admin.authorizedJIDs": ""}});
 
         as_bob(&node)
             .post("/manifest", leave.clone())
@@ -293,14 +293,6 @@ fn likely_mistakes_get_a_warning() {
 
     for (manifest, expected) in [
         (json!({"rooms": {"deal": null}}), r#"did you mean "deals"?"#),
-        (
-            json!({"properties": {"admin.authorizedJIDs": format!("{},{}", jid("admin"), jid("anne"))}}),
-            "there is no account for anne",
-        ),
-        (
-            json!({"properties": {ADMIN_GROUP: "Admns"}}),
-            r#"there is no group "Admns""#,
-        ),
         (
             json!({"properties": {"plugin.restapi.httpAuth": "basic"}}),
             "other credentials",

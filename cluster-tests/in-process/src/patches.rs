@@ -317,7 +317,7 @@ fn check_concurrent_patches(items: &Items) {
     let openfire = items.node.openfire();
     thread::scope(|scope| {
         for name in &names {
-            let join = format!("/users/other-{name}/groups/Crew");
+            let join = format!("/users/{name}@other.example/groups/Crew");
             let openfire = openfire.clone();
             let api = items.api.clone().header("Idempotency-Key", name);
             scope.spawn(move || {

@@ -25,7 +25,7 @@ fn post(client: &Client, name: &str, owner: &str) -> Response {
 fn only_some_users_may_create_rooms() {
     let node = Node::start();
     let client = node.client();
-    users(&node, &["ann"]);
+    users(&node, &["ann", "bob"]);
     client
         .body(
             "POST",

@@ -193,10 +193,9 @@ fn every_form_stores_a_dotted_name_and_no_mistyped_one() {
         let mut desk = Desk::new(&node);
         let before = last_change(&node);
 
-        // Letter case matters for a group, and not for an account.
         let (mistyped, right) = match input.name {
             USER => (["emil.breg", "emil.berg@corp.example"], "Emil.Berg "),
-            _ => (["Slaes.EU", "sales.eu"], "Sales.EU "),
+            _ => (["Slaes.EU", "sales.e"], "sales.EU "),
         };
         for typed in mistyped {
             // A rule can be about an address on any server.
@@ -226,8 +225,8 @@ fn the_bulk_form_and_the_searches_read_names_in_the_same_way() {
     let (_, hidden) = cluster_tests::browser::form(&desk.open("users").html, "logout");
     let token = hidden.iter().find(|(name, _)| name == "token").unwrap();
     for (typed, answer) in [
-        ("sales.eu", "Did you mean the group Sales.EU?"),
-        (GROUP, "Added to the group"),
+        ("slaes.eu", "Did you mean the group Sales.EU?"),
+        ("sales.eu", "Added to the group"),
     ] {
         let fields = [
             ("token", token.1.as_str()),
@@ -239,8 +238,8 @@ fn the_bulk_form_and_the_searches_read_names_in_the_same_way() {
         desk.show(response).says(answer);
     }
 
-    desk.open("users?in=Sales.EU").says(USER).lacks("olga");
-    desk.open("users?in=sales.eu")
+    desk.open("users?in=sales.eu").says(USER).lacks("olga");
+    desk.open("users?in=slaes.eu")
         .says("Did you mean the group Sales.EU?");
     desk.open("rules?from=Emil.Berg&to=olga")
         .says("Emil.Berg may reach olga");
