@@ -74,6 +74,7 @@ NEEDS = {
     "cargo": Need(("cargo",), advice="install Rust"),
     "chromium": Need(("chromium", "chromedriver"), packages="chromium chromium-driver"),
     "curl": Need(("curl",), packages="curl"),
+    "jq": Need(("jq",), packages="jq"),
     "dino": Need(
         ("dino-im", "Xvfb", "xdotool", "xclip", "dbus-daemon"),
         ("/usr/libexec/at-spi2-registryd", "/usr/lib/python3/dist-packages/gi/overrides/Gio.py"),

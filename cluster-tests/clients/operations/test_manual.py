@@ -67,7 +67,7 @@ NOT_RUN = {
     "hearth (log|recover)": ("needs a node that a log entry crashes", "clients/operations/test_crash_loop.py"),
 }
 # The programs that an example may start. `pass` is the stand-in below.
-PROGRAMS = {"hearth", "curl", "cut", "echo", "grep", "sort", "xargs", "export", "test", "pass"}
+PROGRAMS = {"hearth", "curl", "cut", "echo", "grep", "jq", "sort", "xargs", "export", "test", "pass"}
 PRELUDE = """
 pass() { echo password-from-pass; }
 curl() { command curl --fail "$@"; }
@@ -292,7 +292,7 @@ def programs_of(page):
 
 
 def with_needs(page):
-    marks = [pytest.mark.needs("curl")] if "curl" in programs_of(page) else []
+    marks = [pytest.mark.needs(program) for program in sorted(programs_of(page) & {"curl", "jq"})]
     return pytest.param(page, marks=marks)
 
 
