@@ -7,7 +7,6 @@ HARMLESS = "harmless: "
 ROWS = {
     "documented: Openfire answers 500": ["Invalid input", "Adding a user to a missing group", "A user's JID in place of the username"],
     "documented: an unknown value of a parameter": ["An unknown value of a parameter, such as `expandGroups=1` or `type=ALL`"],
-    "documented: an unknown value of a parameter": ["An unknown value of a parameter, such as `expandGroups=1` or `type=ALL`"],
     "documented: group admins": ["Adding or changing group admins"],
     "documented: joining a group needs an account": ["Adding a user who has no account to a group"],
     "documented: members-only with new members": ["Making a room members-only and adding its members in one request"],
