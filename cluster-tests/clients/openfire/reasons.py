@@ -6,10 +6,12 @@ HARMLESS = "harmless: "
 # "unlisted" means that the page had no row when the recording was made.
 ROWS = {
     "documented: Openfire answers 500": ["Invalid input", "Adding a user to a missing group", "A user's JID in place of the username"],
+    "documented: a contact without a domain": ["A contact's JID without a domain"],
+    "documented: a creation would weaken a room": ["`POST` with the name of an existing room"],
+    "documented: a room keeps omitted fields": ["Omitted fields of an existing room"],
     "documented: an unknown value of a parameter": ["An unknown value of a parameter, such as `expandGroups=1` or `type=ALL`"],
     "documented: group admins": ["Adding or changing group admins"],
     "documented: joining a group needs an account": ["Adding a user who has no account to a group"],
-    "documented: members-only with new members": ["Making a room members-only and adding its members in one request"],
     "documented: occupants are told of affiliations": ["Granting or revoking an affiliation, or banning"],
     "documented: omitted properties stay": ["`PUT` of a user without `properties`"],
     "documented: omitted shared stays": ["`PUT` of a group without `shared`"],

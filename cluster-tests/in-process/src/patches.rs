@@ -363,13 +363,13 @@ fn an_unknown_name_is_an_error_that_suggests_the_nearest() {
         ),
         (
             "/rooms/board",
-            json!({"groupAffiliations": {"contractors": "outcast"}}),
+            json!({"groupAffiliations": {"Contracters": "outcast"}}),
             404,
             r#"did you mean "Contractors"?"#,
         ),
         (
             "/rooms/board",
-            json!({"groupAffiliations": {"crew": null}}),
+            json!({"groupAffiliations": {"Crow": null}}),
             404,
             r#"did you mean "Crew"?"#,
         ),
@@ -430,7 +430,7 @@ fn an_unknown_name_is_an_error_that_suggests_the_nearest() {
     let (_, narrow) = items.node.create_key(&["rooms:write"]);
     let error = items.api.clone().key(&narrow).patch(
         "/rooms/board",
-        json!({"groupAffiliations": {"contractors": "member"}}),
+        json!({"groupAffiliations": {"Contracters": "member"}}),
     );
     assert!(!error.text().contains("Contractors"));
 }

@@ -218,13 +218,15 @@ fn the_default_owner_is_an_administrator() {
             .ok();
         assert_board_has(api, &json!({"owners": [jid("admin")], "members": []}));
 
-        node.set_property("admin.authorizedJIDs", &jid("ann"));
+        api.put("/users/admin", json!({"username": "operator"}))
+            .ok();
+        node.create_user("admin");
         api.post("/chatrooms", json!({"roomName": "tea"})).ok();
         let manifest = json!({"rooms": {"coffee": {}}});
         node.api().post("/manifest", manifest).ok();
         for room in ["tea", "coffee"] {
             let owners = api.get(&format!("/chatrooms/{room}/owners")).ok();
-            assert_eq!(owners["owners"], json!([jid("ann")]));
+            assert_eq!(owners["owners"], json!([jid("operator")]));
         }
     });
 }

@@ -134,7 +134,7 @@ fn every_change_of_an_account_is_in_its_history() {
         (
             "PUT",
             "/chatrooms/deals",
-            json!({"roomName": "deals", "persistent": true}),
+            json!({"roomName": "deals", "admins": []}),
         ),
         (
             "POST",
