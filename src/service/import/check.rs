@@ -173,7 +173,7 @@ pub fn withheld_property(key: &str, value: &str) -> Option<String> {
     (canonical_key(key) == ARCHIVE_MAX_AGE).then(|| {
         let days = value.trim().parse::<u32>();
         let days = days.map_or_else(|_| "DAYS".to_owned(), |days| days.to_string());
-        format!("is not applied, so this cluster's own retention deletes the imported messages that are older than it allows: to apply it, before the import run hearth property set {ARCHIVE_MAX_AGE} {days}")
+        format!("is not applied, so the imported messages are kept for as long as this cluster keeps its own: to apply it, run hearth property set {ARCHIVE_MAX_AGE} {days}")
     })
 }
 
