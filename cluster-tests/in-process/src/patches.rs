@@ -202,9 +202,10 @@ fn a_patch_takes_what_get_returns() {
         ("/bookmarks/board", json!({"users": ["ann"]})),
         ("/properties", json!({"lamp": "amber"})),
     ] {
-        let edited = items.read(path).with(changed);
-        items.api.patch(path, edited.clone()).ok();
-        assert_eq!(items.read(path), edited);
+        let expected = items.read(path).with(changed.clone());
+        let edited = items.api.get(path).ok().with(changed);
+        items.api.patch(path, edited).ok();
+        assert_eq!(items.read(path), expected);
     }
 
     for (path, changed) in [
@@ -213,7 +214,7 @@ fn a_patch_takes_what_get_returns() {
     ] {
         items
             .api
-            .patch(path, items.read(path).with(changed))
+            .patch(path, items.api.get(path).ok().with(changed))
             .fails(INVALID);
     }
 }
