@@ -61,6 +61,14 @@ EXCEPTIONS = [
         IGNORED,
         "these tests must not be locked out; in-process/src/admin_lockout.rs tries it",
     ),
+    Excepted(
+        "hearth group delete, hearth group edit, hearth group remove, hearth job create, hearth key delete, hearth manifest apply, "
+        "hearth property delete, hearth property set, hearth user delete, hearth user erase, hearth user grant, hearth user import, "
+        "hearth user leave, hearth user lock, hearth user revoke",
+        "--confirm-lockout",
+        IGNORED,
+        "these tests must not be locked out; operations/test_manifest.py tries it",
+    ),
     Excepted("hearth manifest apply", "--yes", IGNORED, "without --prune, the sample deletes nothing", beside=("",)),
     Excepted("POST /jobs", "?onError", IGNORED, "no row of the CSV sample fails", beside=("Content-Type=text/csv ?absent",)),
     Excepted("hearth certificate set", "--allow-plain-http", IGNORED, "it matters only for a node on another machine"),

@@ -260,7 +260,7 @@ def test_what_was_published_is_there_with_its_time(moved):
 
 @pytest.mark.smoke
 def test_a_second_import_changes_nothing(moved):
-    status, out, error = run_import("--check", "--against-cluster", "--api-access", DUMP, *SECURITY, url=moved[1].url)
+    status, out, error = run_import("--check", "--against-cluster", DUMP, *SECURITY, url=moved[1].url)
     assert status == 0, out + error
     before = moved[0].api("GET", "/users/carol").json()
     status, out, error = run_import("--yes", "--json", DUMP, *SECURITY, url=moved[1].url)
