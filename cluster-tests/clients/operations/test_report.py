@@ -154,7 +154,7 @@ def test_a_report_contains_no_secret(cleanup, closed_port):
     assert properties["rss.url"] == "https://***@127.0.0.1/***"
     assert properties["plugin.other.apiToken"] == "***"
 
-    # Without `backup:read`, the properties come from Openfire's API, unmasked.
+    # Without `backup:read`, the properties come from their list.
     files, missing = report(node, create_key(node, "monitor", "cluster:read", "properties:read"))
     assert_no_secret(files)
     assert json.loads(files["properties.json"])["ldap.adminPassword"] == "***"

@@ -319,7 +319,7 @@ def imported_user(world: World) -> None:
 
 
 def lamp(world: World) -> dict:
-    world.api("PATCH /properties", {"lamp.color": "amber"})
+    world.api("PATCH /properties", {"lamp.color": "amber", "lamp.color.night": "red"})
     return {"propertyKey": "lamp.color"}
 
 

@@ -21,7 +21,7 @@ use crate::cli::{Failure, Status, refusal, request};
 const HISTORY_RANGES: [&str; 2] = ["24h", "30d"];
 const NODE_PARTS: &str = "configuration, metrics, warnings and system facts";
 
-/// The response of `GET /system/properties`.
+/// The response of `GET /effective-properties` and of `GET /system/properties`.
 #[derive(Deserialize)]
 struct PropertyList {
     property: Vec<Property>,
@@ -165,9 +165,14 @@ fn add_properties(report: &mut Report, values: &BTreeMap<String, String>) -> Res
     Ok(())
 }
 
-/// Takes the properties from Openfire's API, which may have been configured not to mask them.
+/// An older release has only the list of Openfire's API, which may have been configured not to mask secrets.
 fn add_listed_properties(report: &mut Report, client: &Client) -> Result<(), Failure> {
-    let response = body(send(client, &api::properties::LIST, "?consistency=local")?)?;
+    let read = |endpoint| send(client, endpoint, "?consistency=local");
+    let response = match read(&api::properties::LIST_EFFECTIVE)? {
+        response if response.status() == 404 => body(read(&api::properties::LIST)?)?,
+        response => body(response)?,
+    };
+
     // The parser's error could quote a value.
     let list: PropertyList =
         serde_json::from_str(&response).map_err(|_| "the response is not a list of properties")?;
