@@ -283,9 +283,9 @@ def test_create_many_warns_of_unknown_users_in_a_bounded_number_of_headers(node)
 
 
 def test_create_applies_its_options_to_the_file_and_never_replaces(node):
-    template = json.dumps({"roomName": "template", "description": "Team room", "persistent": True, "membersOnli": True})
+    template = json.dumps({"roomName": "template", "description": "Team room", "persistent": True, "colour": "red"})
     created = run_cli(node, "room", "create", "salaries", "--file=-", "--members-only", stdin=template, check=True)
-    assert "the unknown field membersOnli is ignored" in created.stderr
+    assert "the unknown field colour is ignored" in created.stderr
 
     assert run_cli(node, "room", "create", "--file=-", stdin=json.dumps({"roomName": "Salaries"})).returncode == 6
     room = node.api("GET", "/rooms/salaries", own=True).json()
