@@ -41,7 +41,7 @@ fn malformed_xml_is_refused() {
         "<message><!-- -- --></message>",
         "<!DOCTYPE message><message/>",
         "<!DOCTYPE m [<!ENTITY e \"x\">]><message><body>&e;</body></message>",
-        "<Message/>",
+        "<messages/>",
         "<body/>",
         "<message xmlns='jabber:client'/>",
         "<p:message xmlns:p='x'/>",
@@ -174,12 +174,13 @@ fn depth_and_number_of_entries_are_bounded() {
     };
     let xml = |body: &str| UserGroups::from_xml(body.as_bytes(), &limits);
     let json = |body: &str| UserGroups::from_json(body.as_bytes(), &limits);
-    assert!(xml("<groups><a><b/></a></groups>").is_ok());
-    assert!(xml("<groups><a><b><c/></b></a></groups>").is_err());
-    assert!(xml("<groups><a/><a/><a/><a/></groups>").is_ok());
-    assert!(xml("<groups><a/><a/><a/><a/><a/></groups>").is_err());
-    assert!(json(r#"{"a":[[1]]}"#).is_ok());
-    assert!(json(r#"{"a":[[[1]]]}"#).is_err());
+    assert!(xml("<groups><groupname><b/></groupname></groups>").is_ok());
+    assert!(xml("<groups><groupname><b><c/></b></groupname></groups>").is_err());
+    assert!(xml("<groups><groupname/><a/><a/><a/></groups>").is_ok());
+    assert!(xml("<groups><groupname/><a/><a/><a/><a/></groups>").is_err());
+    assert!(json(r#"{"groupnames":[],"a":[[1]]}"#).is_ok());
+    let too_deep = json(r#"{"a":[[[1]]]}"#).unwrap_err();
+    assert_eq!(too_deep.message, "The body is nested too deeply");
     assert!(json(r#"{"groupnames":[1,2,3]}"#).is_ok());
     assert!(json(r#"{"groupnames":[1,2,3,4]}"#).is_err());
 
