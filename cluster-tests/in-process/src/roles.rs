@@ -127,6 +127,12 @@ fn the_directory_vouches_for_names_that_are_not_synced_yet() {
         .insert(0, ("Staff".into(), [0].into()));
     let admins = |name| format!("{},{}", jid("admin"), jid(name));
 
+    let manifest = |name| json!({"properties": {ADMINS: admins(name)}});
+    node.api().post("/manifest/diff", manifest("ann")).ok();
+    node.api()
+        .post("/manifest", manifest("bob"))
+        .with_status(400);
+
     set(&node, ADMINS, &admins("ann")).ok();
     set(&node, ADMIN_GROUP, "staff").ok();
     set(&node, ADMINS, &admins("bob")).with_status(400);

@@ -20,11 +20,11 @@ mod report;
 
 use std::sync::Arc;
 
-use futures_util::FutureExt;
 use hearth_actors::Transition;
 use hearth_base::scopes::Scope;
 use hearth_state::atomic::AdminLockout;
 use hearth_state::{Refusal, RequestId, State};
+use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
 pub use self::declared::{ItemError, ItemRef, Manifest, ManifestError, PLACEHOLDER};
@@ -149,10 +149,7 @@ impl ManifestManager {
         };
 
         let prepare = move |this: &Self, caller: &Caller| {
-            let prepared = this
-                .prepare(caller, state, &manifest, options)
-                .now_or_never();
-            prepared.unwrap_or_else(|| Err(ServiceError::internal("a dry run has waited").into()))
+            Handle::current().block_on(this.prepare(caller, state, &manifest, options))
         };
         let mut prepared = self.on_thread(thread, caller, prepare).await??;
 
@@ -182,7 +179,7 @@ impl ManifestManager {
         blocking::run(permit, move || work(&this, &caller)).await
     }
 
-    /// Works only on copies of the state, so it never waits.
+    /// Works on copies of the state. It waits only if it has to look for the holder of a role in the directory.
     async fn prepare(
         &self,
         caller: &Caller,
