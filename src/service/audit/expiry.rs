@@ -75,12 +75,18 @@ impl AuditManager {
             None => Ok(ids.start.saturating_sub(1)),
         };
 
-        let count =
-            move || Ok::<_, AuditError>(last_expired(new)?.saturating_sub(last_expired(old)?));
-        let count = tokio::task::spawn_blocking(count).await;
-        count
+        let find = move || Ok::<_, AuditError>(last_expired(old)? + 1..last_expired(new)? + 1);
+        let found = tokio::task::spawn_blocking(find).await;
+        let expired = found
             .map_err(ServiceError::internal)?
-            .map_err(ServiceError::internal)
+            .map_err(ServiceError::internal)?;
+        if expired.is_empty() {
+            return Ok(0);
+        }
+
+        // A restore skips many ids.
+        let used = state.audit.skipped().gaps(expired);
+        Ok(used.iter().map(|ids| ids.end - ids.start).sum())
     }
 }
 
