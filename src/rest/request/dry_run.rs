@@ -16,8 +16,13 @@ pub(crate) const DRY_RUN: &str = "dryRun";
 pub(crate) fn is_requested(query: &QueryString) -> Result<bool> {
     let mut requested = None;
     for (name, value) in query.iter().filter(|(name, _)| resembles_dry_run(name)) {
+        if !name.eq_ignore_ascii_case(DRY_RUN) {
+            let message = format!("{name:?} is not a known name; did you mean {DRY_RUN:?}?");
+            return Err(ErrorKind::IllegalArgument.with(message, name));
+        }
+
         let value = boolean::parse(value).ok_or_else(|| invalid_parameter(name))?;
-        if !name.eq_ignore_ascii_case(DRY_RUN) || requested.is_some_and(|before| before != value) {
+        if requested.is_some_and(|before| before != value) {
             return Err(invalid_parameter(name));
         }
         requested = Some(value);
