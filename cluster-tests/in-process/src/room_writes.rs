@@ -186,6 +186,8 @@ fn a_new_name_is_an_existing_account_or_group() {
             .fails(INVALID);
         api.post("/chatrooms/board/outcasts/interns", Value::Null)
             .fails(INVALID);
+        let ban = json!({"affiliations": {"Interns": "outcast"}});
+        node.api().patch("/rooms/board", ban).fails(INVALID);
         let twice = json!({"members": ["eve"], "outcasts": [jid("eve")]});
         api.put(BOARD, board(twice)).fails(NOT_ALLOWED);
     });

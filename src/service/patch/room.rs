@@ -14,7 +14,9 @@ use serde::{Deserialize, Serialize};
 
 use super::schema::list_of;
 use super::{Document, Patch, PatchManager, creates, jid_of, user_key};
-use crate::rooms::{NAME_MAX, TEXT_MAX, default_owner, is_banned_group, may_create};
+use crate::rooms::{
+    NAME_MAX, TEXT_MAX, check_not_a_group, default_owner, is_banned_group, may_create,
+};
 use crate::{AuditText, Caller, Invalid, ServiceError};
 
 /// The settings and the affiliations of a room.
@@ -250,6 +252,7 @@ impl PatchManager {
             let state = self.backend.read_for(caller).await?;
             patch = patch.with_group_names(&state, |name| is_banned_group(name, &state))?;
         }
+        self.check_new_bans(caller, address, &patch).await?;
         if creates(caller) {
             return self.create_room(caller, address, &patch, invite).await;
         }
@@ -270,6 +273,35 @@ impl PatchManager {
         )
         .about_room(address);
         self.execute(caller, text, Command::Rooms(command)).await
+    }
+
+    /// Refuses a new ban of a user who has no account and the name of a group.
+    async fn check_new_bans(
+        &self,
+        caller: &Caller,
+        address: &Address,
+        patch: &Patch<RoomDocument>,
+    ) -> Result<(), ServiceError> {
+        let own = self.backend.domain();
+        let mut bans = affiliations(patch, own)?;
+        bans.retain(|(_, affiliation)| *affiliation == Some(Affiliation::Outcast));
+        if bans.is_empty() {
+            return Ok(());
+        }
+
+        let state = self.backend.read_for(caller).await?;
+        let room = state.rooms.get(&address.service, &address.room);
+        for (affiliate, ban) in bans {
+            let is_stored = room.is_some_and(|room| room.affiliations.of(&affiliate) == ban);
+            if let Affiliate::User(jid) = &affiliate
+                && let Some(name) = jid.local_name(own)
+                && !is_stored
+                && !state.users.contains(name)
+            {
+                check_not_a_group(name, &state)?;
+            }
+        }
+        Ok(())
     }
 
     async fn create_room(

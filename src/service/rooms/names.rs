@@ -269,10 +269,10 @@ fn bare_name(text: &str, server: &Domain) -> Option<BareName> {
 }
 
 /// A ban of a user who has no account, under the name of a group, would keep nobody out.
-fn check_not_a_group(name: &str, state: &State) -> Result<(), Invalid> {
+pub(crate) fn check_not_a_group(name: &str, state: &State) -> Result<(), Invalid> {
     match group_names::resolve(state, name)? {
         Some(group) => Err(Invalid::Request(format!(
-            "cannot ban {name:?}, which has no account; ban the group {group:?} as a group, or write the JID of the user"
+            "cannot ban {name:?}, which has no account; ban the group {group:?} as a group, or create the account first"
         ))),
         None => Ok(()),
     }
