@@ -224,6 +224,7 @@ fn settings_that_close_the_api_to_their_author_need_a_confirmation() {
     for patch in [
         json!({"plugin.restapi.allowedIPs": "192.0.2.1"}),
         json!({"plugin.restapi.enabled": "false"}),
+        json!({"plugin.restapi.httpAuth": "basic"}),
     ] {
         let error = node.api().patch("/properties", patch).fails(LOCKOUT);
         assert!(error["message"].str().contains("confirmLockout=true"));

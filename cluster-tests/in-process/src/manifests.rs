@@ -294,7 +294,7 @@ fn likely_mistakes_get_a_warning() {
     for (manifest, expected) in [
         (json!({"rooms": {"deal": null}}), r#"did you mean "deals"?"#),
         (
-            json!({"properties": {"plugin.restapi.httpAuth": "basic"}}),
+            json!({"properties": {"plugin.restapi.httpAuth": "secret"}}),
             "other credentials",
         ),
         (

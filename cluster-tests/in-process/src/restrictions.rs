@@ -97,7 +97,8 @@ fn either_switch_disables_the_user_service_and_the_kind_of_credentials_does_not(
     {
         let node = TestNode::configured(&format!("[userservice]\nenabled = {in_file}"));
         let settings = json!({"plugin.userservice.enabled": property.to_string(), "plugin.restapi.httpAuth": "basic"});
-        node.api().patch("/properties", settings).ok();
+        let api = node.api().query("confirmLockout", true);
+        api.patch("/properties", settings).ok();
 
         let response = node
             .openfire()

@@ -12,7 +12,9 @@ use hearth_state::{Command, Proposal, Refusal, State, groups};
 use super::Backend;
 use crate::caller::DryRun;
 use crate::oidc_settings::Settings;
-use crate::properties::{ALL, API_ENABLED, OIDC_REQUIRED_FOR_ADMINS, is_allowed_address};
+use crate::properties::{
+    ALL, API_AUTH, API_ENABLED, AuthKinds, OIDC_REQUIRED_FOR_ADMINS, is_allowed_address,
+};
 use crate::{Caller, ServiceError};
 
 impl Backend {
@@ -128,7 +130,19 @@ fn provider_settings(state: &State) -> impl Iterator<Item = Option<&str>> {
 
 /// Whether the API's settings no longer admit the caller. They do not apply to the local socket.
 fn closes_api(caller: &Caller, before: &State, after: &State) -> bool {
-    let admits =
-        |state: &State| API_ENABLED.get(state) && is_allowed_address(state, caller.address);
+    let has_password = caller.authority.account().is_some();
+    let takes_credentials = |state: &State| match API_AUTH.get(state) {
+        AuthKinds::None => false,
+        AuthKinds::Both => true,
+        _ if caller.api_key.is_some() => true,
+        AuthKinds::Basic => has_password,
+        AuthKinds::Secret => !has_password,
+    };
+
+    let admits = |state: &State| {
+        API_ENABLED.get(state)
+            && is_allowed_address(state, caller.address)
+            && takes_credentials(state)
+    };
     caller.authenticated.is_some() && admits(before) && !admits(after)
 }
