@@ -295,11 +295,15 @@ def test_create_applies_its_options_to_the_file_and_never_replaces(node):
     assert run_cli(node, "user", "create", "other", "--file=-", stdin=users).returncode == 2
 
 
-def test_a_refused_room_sets_the_exit_status_of_create_many(node):
-    rooms = json.dumps({"chatRooms": [{"roomName": "day"}, {"roomName": "night shift"}]})
-    result = run_cli(node, "room", "create-many", "--file=-", stdin=rooms)
+def test_create_many_gives_only_new_rooms_the_defaults_and_fails_for_a_refused_one(node):
+    node.api("POST", "/chatrooms", json={"roomName": "dusk", "persistent": True})
+    rooms = "".join(f"<chatRoom><roomName>{name}</roomName></chatRoom>" for name in ("day", "Dusk", "night shift"))
+    result = run_cli(node, "room", "create-many", "--file=-", stdin=f"<chatRooms>{rooms}</chatRooms>")
 
-    assert (result.returncode, "1 of 2 rooms were refused" in result.stderr) == (1, True)
+    assert (result.returncode, "1 of 3 rooms were refused" in result.stderr) == (1, True)
+    for name, is_on in {"day": True, "dusk": False}.items():
+        room = node.api("GET", f"/chatrooms/{name}").json()
+        assert (room["persistent"], room["logEnabled"], room["canAnyoneDiscoverJID"]) == (True, is_on, is_on)
 
 
 def test_the_leniency_of_openfires_routes_gets_a_warning(node):

@@ -48,12 +48,13 @@ pub use definitions::sessions::{Session, Sessions, SessionsCount};
 pub use definitions::users::{NewUsers, People, Person, User, UserGroups, Users};
 pub use definitions::vcard;
 
-/// Reads a request body of the entity with this name, in XML or JSON. `None` for an entity that is a list of others.
+/// Reads a request body of the entity with this name, in XML or JSON. `None` for one that the command line sends unchanged.
 pub fn read_partial(name: &str, body: &[u8]) -> Option<Result<PartialEntity, BadBody>> {
     use codec::partial::read;
 
     let read = match name {
         ChatRoom::NAME => read::<ChatRoom>,
+        ChatRooms::NAME => read::<ChatRooms>,
         ChatService::NAME => read::<ChatService>,
         Invitations::NAME => read::<Invitations>,
         Message::NAME => read::<Message>,

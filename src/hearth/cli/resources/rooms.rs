@@ -1,5 +1,7 @@
 //! `hearth room`: chat rooms and their occupants.
 
+use std::collections::BTreeMap;
+
 use clap::ArgMatches;
 use clap::builder::{PossibleValuesParser, StringValueParser, TypedValueParser};
 use hearth_base::jid::Localpart;
@@ -58,7 +60,7 @@ static VERBS: &[Verb] = &[
     .run(create),
     verb(
         "create-many",
-        "Create or replace the rooms in a file for Openfire's API, where omitted switches are off",
+        "Create or overwrite the rooms in a file, with the same defaults as for one room",
         &api::rooms::bulk::CREATE,
     )
     .without(&["/chatRooms"])
@@ -348,7 +350,17 @@ fn create(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(
 }
 
 fn create_many(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let (results, json) = request::parse::<RoomResults>(request::fetch(shell, verb, matches)?)?;
+    let file = EntityFile::read(matches)?;
+    let mut body = body::fields(verb, matches, file.as_ref())?;
+    if let Some(Value::Array(rooms)) = body.get_mut("chatRooms") {
+        let stored = stored_rooms(shell, matches)?;
+        for room in rooms.iter_mut().filter_map(Value::as_object_mut) {
+            add_defaults(room, &stored);
+        }
+    }
+
+    let request = request::from_args(verb.endpoint, matches, &[])?.json(&body.into());
+    let (results, json) = request::parse::<RoomResults>(shell.client.execute(&request)?)?;
     shell.output.list(json.as_bytes(), verb.columns)?;
 
     let created = results.success.len();
@@ -356,6 +368,40 @@ fn create_many(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Res
     match failed {
         0 => Ok(()),
         _ => Err(format!("{failed} of {} rooms were refused", created + failed).into()),
+    }
+}
+
+/// The rooms of the selected chat service, by name. There are none if the service does not exist yet.
+fn stored_rooms(
+    shell: &CommandContext,
+    matches: &ArgMatches,
+) -> Result<BTreeMap<String, Value>, Failure> {
+    let mut request = request::to(&api::rooms::LIST).with("type=all");
+    if let Some(service) = text(matches, "?servicename") {
+        request = request.with(&format!("servicename={}", request::encoded(&service)));
+    }
+
+    let mut list: Value = match shell.client.execute(&request) {
+        Err(failure) if status_of(&failure) == Status::NotFound => return Ok(BTreeMap::new()),
+        response => response?.json()?,
+    };
+    let rooms: Option<Vec<Value>> = serde_json::from_value(list["chatRooms"].take())?;
+    let with_name = |room: Value| Some((room["roomName"].as_str()?.to_owned(), room));
+    Ok(rooms.into_iter().flatten().filter_map(with_name).collect())
+}
+
+/// Fills in the omitted settings whose default differs from the API's. An existing room keeps its own values, so that a
+/// default never opens it, and a repeated run changes nothing.
+fn add_defaults(room: &mut JsonObject, stored: &BTreeMap<String, Value>) {
+    let name = room.get("roomName").and_then(Value::as_str);
+    let name = name.and_then(|name| Localpart::parse(name).ok());
+    let stored = name.and_then(|name| stored.get(name.as_str()));
+
+    for (setting, default) in new_room() {
+        if default != false {
+            let value = stored.map_or(default, |stored| stored[&setting].clone());
+            room.entry(setting).or_insert(value);
+        }
     }
 }
 
