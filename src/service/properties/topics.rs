@@ -1,7 +1,9 @@
 //! Arranges the [catalog](super::catalog) for administrators: by topic, with a label for each
 //! property and the moment at which a change takes effect.
 
-use self::TakesEffect::{Immediately, NewLogins, NewPasswords, NextPublish, NextSync, ReadOnly};
+use self::TakesEffect::{
+    Delayed, Immediately, NewLogins, NewPasswords, NextPublish, NextSync, ReadOnly,
+};
 use self::Unit::{Bytes, Days, Hours, Milliseconds, Minutes, Seconds};
 use super::catalog::*;
 use super::property::AnyProperty;
@@ -10,6 +12,7 @@ use super::property::AnyProperty;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TakesEffect {
     Immediately,
+    Delayed,
     NewLogins,
     NewPasswords,
     NextPublish,
@@ -22,6 +25,9 @@ impl TakesEffect {
     pub fn as_str(self) -> &'static str {
         match self {
             Immediately => "immediately",
+            Delayed => {
+                "after seven days or a confirmation if it is shorter, and otherwise immediately"
+            }
             NewLogins => "for new logins; open sessions may keep the old value",
             NewPasswords => "for passwords that are set from now on",
             NextPublish => "for items that are published from now on",
@@ -133,7 +139,7 @@ pub static TOPICS: &[Topic] = &[
             setting(&DOMAIN, "XMPP domain", ReadOnly),
             setting(&ADMINS, "Administrators", Immediately),
             setting(&ADMIN_GROUP, "Administrator group", Immediately),
-            setting(&AUDIT_DAYS, "Audit log retention", Immediately).stored_in(Days),
+            setting(&AUDIT_DAYS, "Audit log retention", Delayed).stored_in(Days),
             setting(&FEED_DAYS, "Change feed retention", Immediately).stored_in(Days),
             setting(&FEED_ENTRIES, "Change feed size", Immediately),
             setting(&LEADER_ZONE, "Zone of the cluster leader", Immediately),
@@ -260,7 +266,7 @@ pub static TOPICS: &[Topic] = &[
         summary: "How much users can send, and how long it is kept. Messages for offline users are always stored, also if chats are not archived. Each room has its own setting for archiving. Openfire's xmpp.offline.* properties have no effect.",
         settings: &[
             setting(&ARCHIVE_CHATS, "Archive one-to-one chats", Immediately),
-            setting(&ARCHIVE_MAX_AGE, "Message retention", Immediately).stored_in(Days),
+            setting(&ARCHIVE_MAX_AGE, "Message retention", Delayed).stored_in(Days),
             setting(&RECORD_ALL, "Record all messages", Immediately),
             setting(
                 &QUOTA_MESSAGE_BYTES,
@@ -324,7 +330,7 @@ pub static TOPICS: &[Topic] = &[
             setting(&UPLOAD_MAX_FILE, "Maximum file size", Immediately).stored_in(Bytes),
             setting(&UPLOAD_MAX_PER_DAY, "Uploads per user and day", Immediately).stored_in(Bytes),
             setting(&UPLOAD_MAX_TOTAL, "Total storage", Immediately).stored_in(Bytes),
-            setting(&UPLOAD_DAYS, "File retention", Immediately).stored_in(Days),
+            setting(&UPLOAD_DAYS, "File retention", Delayed).stored_in(Days),
         ],
     },
     Topic {
