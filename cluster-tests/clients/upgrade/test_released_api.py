@@ -1,11 +1,13 @@
 """The OpenAPI documents keep everything that those of the last release promised."""
 
-import json
-import re
+import itertools
 
 import pytest
 
 from harness.node import OLD, Node
+
+# The names whose promises the upgrade notes withdraw.
+WITHDRAWN = {"Prefer", "Preference-Applied", "PreferenceApplied", "encrypted", "encypted"}
 
 
 def promises(value, path=()):
@@ -21,12 +23,17 @@ def promises(value, path=()):
         yield (*path, value)
 
 
+def is_withdrawn(promise):
+    return any(kind in ("parameters", "headers") and name in WITHDRAWN for kind, name in itertools.pairwise(promise))
+
+
 @pytest.mark.needs("release")
 def test_every_released_route_parameter_field_and_error_remains(node, cleanup):
     released = Node(binary=OLD).serving()
     cleanup.callback(released.kill)
     for own in (False, True):
         old, new = (one.api("GET", "/openapi.json", own=own).json() for one in (released, node))
-        assert sorted(map(str, set(promises(old)) - set(promises(new)))) == []
+        lost = set(promises(old)) - set(promises(new))
+        assert sorted(str(promise) for promise in lost if not is_withdrawn(promise)) == []
         old_errors, new_errors = (set(re.findall(r"`(\w+Exception)`", json.dumps(document))) for document in (old, new))
         assert old_errors <= new_errors
