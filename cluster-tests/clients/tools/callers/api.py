@@ -50,7 +50,7 @@ class Tap:
     def kill(self, _: object, node: Node) -> None:
         self.recorder.prepare(kill=self.recorder.player.nodes.index(node))
 
-    def request(self, _: object, method: str, url: str, **options: Any) -> requests.Response:
+    def request(self, _: object, session: object, method: str, url: str, **options: Any) -> requests.Response:
         return self.recorder.request(method, url, **options)
 
     def upload(self, _: object, node: Node, people: object, user: str, name: str, data: bytes) -> None:
@@ -75,7 +75,7 @@ def _tapped(recorder: Recorder) -> Iterator[None]:
     replacements = [
         tap.replace(api_tour, "start_cluster", tap.start),
         tap.replace(Node, "kill", tap.kill),
-        tap.replace(requests, "request", tap.request),
+        tap.replace(requests.Session, "request", tap.request),
         tap.replace(uploads, "put", tap.upload),
         tap.replace(Raw, "__init__", tap.connect),
         *(tap.replace(Raw, name, tap.xmpp) for name in ("start_tls", "login", "send", "until", "collect")),
