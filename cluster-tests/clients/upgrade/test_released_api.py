@@ -1,6 +1,8 @@
 """The OpenAPI documents keep everything that those of the last release promised."""
 
 import itertools
+import json
+import re
 
 import pytest
 
