@@ -204,7 +204,7 @@ def settings(hearth: Shell) -> None:
     hearth.json("oidc unbind bob --yes")
 
     hearth.both("audit list --user admin --since 1h --limit=1000")
-    hearth.both("audit follow", stop_after="lamp.color", meanwhile=["property", "set", "lamp.color", "green"])
+    hearth.both("audit follow", stop_after="Crew", meanwhile=["group", "add", "Crew", "bob"])
     hearth.both("audit verify")
 
 
