@@ -2,13 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use hearth_base::secrets::redaction::MASK;
 use hearth_rest::bodies::cluster::ClusterStatus;
 use hearth_rest::bodies::diagnostics::{ClusterDiagnostics, NodeDiagnostics};
 use hearth_rest::handlers as api;
 use hearth_rest::routes::Endpoint;
 use hearth_service::cluster::diagnostics::reported_value;
-use hearth_service::properties::API_SECRET;
 use hearth_state::properties::is_secret;
 use serde::Deserialize;
 use serde_json::Value;
@@ -21,7 +19,7 @@ use crate::cli::{Failure, Status, refusal, request};
 const HISTORY_RANGES: [&str; 2] = ["24h", "30d"];
 const NODE_PARTS: &str = "configuration, metrics, warnings and system facts";
 
-/// The response of `GET /effective-properties` and of `GET /system/properties`.
+/// The response of `GET /system/properties`.
 #[derive(Deserialize)]
 struct PropertyList {
     property: Vec<Property>,
@@ -165,14 +163,9 @@ fn add_properties(report: &mut Report, values: &BTreeMap<String, String>) -> Res
     Ok(())
 }
 
-/// An older release has only the list of Openfire's API, which may have been configured not to mask secrets.
+/// Takes the properties from Openfire's API. It hides every text, because that list lacks the API's secret, which a text could quote.
 fn add_listed_properties(report: &mut Report, client: &Client) -> Result<(), Failure> {
-    let read = |endpoint| send(client, endpoint, "?consistency=local");
-    let response = match read(&api::properties::LIST_EFFECTIVE)? {
-        response if response.status() == 404 => body(read(&api::properties::LIST)?)?,
-        response => body(response)?,
-    };
-
+    let response = body(send(client, &api::properties::LIST, "?consistency=local")?)?;
     // The parser's error could quote a value.
     let list: PropertyList =
         serde_json::from_str(&response).map_err(|_| "the response is not a list of properties")?;
@@ -180,12 +173,11 @@ fn add_listed_properties(report: &mut Report, client: &Client) -> Result<(), Fai
     let mut values: BTreeMap<String, String> = listed
         .filter_map(|Property { key, value }| Some((key, value?)))
         .collect();
-    let is_premasked = values.get(API_SECRET.key).map(String::as_str) == Some(MASK);
     for (key, value) in &mut values {
         if is_secret(key) {
             report.redactor.add_secret(value);
         }
-        *value = reported_value(key, value, is_premasked).to_owned();
+        *value = reported_value(key, value, false).to_owned();
     }
     add_properties(report, &values)
 }
