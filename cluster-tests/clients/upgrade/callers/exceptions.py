@@ -19,7 +19,9 @@ class Intended:
         return bool(re.fullmatch(self.call, difference.call) and re.match(self.difference, difference.what))
 
 
-INTENDED: list[Intended] = []
+INTENDED: list[Intended] = [
+    Intended("node", r"hearth import plugins\.sql( --check)?( --json)?", "status 1 instead of 0", "An import stops for `plugin.restapi.httpAuth=secret`"),
+]
 
 # What has no successful call, and why.
 NOT_RECORDED = {
