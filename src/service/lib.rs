@@ -39,6 +39,7 @@
 //! property_manager, roles      changes to system properties; the check of those that grant a role
 //! reach, communication_rules   who may address whom; the rules that administrators set for it
 //! quotas, audit, retention     per-account quotas; the audit log; the expiry of old data
+//! retention_limits             how long messages, files and audit entries are kept
 //! cluster, backup              cluster administration, health checks and metrics; backups
 //! undelete                     brings deleted accounts, groups and rooms back from a backup
 //! pagination, folding          filtering, sorting and pagination of lists; case and accent folding
@@ -96,6 +97,7 @@ pub mod push;
 pub mod quotas;
 pub mod reach;
 pub mod retention;
+mod retention_limits;
 mod roles;
 pub mod rooms;
 pub mod rosters;

@@ -15,10 +15,11 @@ const PRESENTATION: [&str; 6] = [
 ];
 /// Other code that handles stored values as such: it writes or repairs them, or needs the domain
 /// below the service layer.
-const STORAGE: [&str; 6] = [
+const STORAGE: [&str; 7] = [
     "cluster/history/mod.rs",
     "cluster/local_node.rs",
     "service/property_manager",
+    "service/roles.rs",
     "service/import/",
     "service/manifest/draft/properties.rs",
     "hearth/node/bootstrap/",

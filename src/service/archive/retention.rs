@@ -17,7 +17,7 @@ use super::record::decode;
 use super::timeline::Timeline;
 use crate::ServiceError;
 use crate::backend::Request;
-use crate::retention::limits_in_force;
+use crate::retention_limits::limits_in_force;
 
 /// For how long an unlisted message stays in the message feed.
 const UNLISTED_RETENTION: Duration = DAY;

@@ -13,7 +13,7 @@ use super::{AuditError, MAX_CLOCK_SKEW_MS, chunk, damaged, newest};
 use crate::ServiceError;
 use crate::backend::Request;
 use crate::properties::AUDIT_DAYS;
-use crate::retention::limits_in_force;
+use crate::retention_limits::limits_in_force;
 
 impl AuditManager {
     /// Expires the entries that are older than the retention period at this time.

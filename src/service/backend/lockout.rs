@@ -13,7 +13,8 @@ use super::Backend;
 use crate::caller::DryRun;
 use crate::oidc_settings::Settings;
 use crate::properties::{
-    ALL, API_AUTH, API_ENABLED, AuthKinds, OIDC_REQUIRED_FOR_ADMINS, is_allowed_address,
+    ALL, API_AUTH, API_ENABLED, AuthKinds, OIDC_REQUIRED_FOR_ADMINS, displayed_stored_value,
+    is_allowed_address,
 };
 use crate::{Caller, ServiceError};
 
@@ -121,11 +122,11 @@ fn has_signed_on(state: &State, name: &Localpart) -> bool {
 }
 
 /// The settings of single sign-on, except those that say who uses it.
-fn provider_settings(state: &State) -> impl Iterator<Item = Option<&str>> {
+fn provider_settings(state: &State) -> impl Iterator<Item = Option<String>> {
     let keys = ALL.iter().map(|property| property.key());
     keys.filter(|key| key.starts_with(OIDC))
         .filter(|key| ![OIDC_EXCLUDED, OIDC_REQUIRED_FOR_ADMINS.key].contains(key))
-        .map(|key| state.properties.value(key))
+        .map(|key| displayed_stored_value(state, key, false))
 }
 
 /// Whether the API's settings no longer admit the caller. They do not apply to the local socket.

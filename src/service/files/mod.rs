@@ -33,7 +33,7 @@ use super::{AuditText, Caller, ServiceError};
 use crate::Backend;
 use crate::backend::Request;
 use crate::domains::upload_service;
-use crate::retention::{limits_in_force, requested_limits};
+use crate::retention_limits::{limits_in_force, requested_limits};
 
 /// The longest media type (RFC 6838).
 const MEDIA_TYPE_MAX: usize = 255;

@@ -82,7 +82,8 @@ fn a_group_beats_an_account_and_an_account_beats_a_domain() {
             None,
         ),
         (Field::User, "ann@other.org", remote, Some(Unknown)),
-        (Field::Group, "Sales", group("Sales"), Some(Unknown)),
+        (Field::Group, "Sales", group("sales"), None),
+        (Field::Group, "Salse", group("Salse"), Some(Unknown)),
     ] {
         let resolved = field.resolve(typed, &names).unwrap();
         assert_eq!(

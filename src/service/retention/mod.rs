@@ -32,6 +32,7 @@ use crate::backend::Request;
 use crate::feed::Feed;
 use crate::files::FileManager;
 use crate::properties::{FEED_DAYS, FEED_ENTRIES};
+use crate::retention_limits::{effective_limits, limits_in_force, requested_limits};
 use crate::{AuditText, Backend, Caller, ServiceError};
 
 const RETENTION_INTERVAL: Duration = Duration::from_secs(3600);
@@ -73,27 +74,6 @@ pub struct RetentionStatus {
     pub hold: Option<RetentionHold>,
     /// What a confirmation deletes.
     pub deletes: Deletions,
-}
-
-/// The limits that are set, given the `configured` ones.
-pub(crate) fn requested_limits(state: &State, configured: ArchiveLimits) -> RetentionLimits {
-    let mut properties = state.properties.retention();
-    properties.max_age = properties
-        .max_age
-        .filter(|_| state.rules().has_archiving_policy());
-    RetentionLimits::new(configured, properties)
-}
-
-/// The limits that apply. They are longer than the requested ones while those are delayed.
-fn effective_limits(state: &State, configured: ArchiveLimits) -> RetentionLimits {
-    let requested = requested_limits(state, configured);
-    let hold = state.messages.retention_hold();
-    hold.map_or(requested, |hold| hold.limits.longest(requested))
-}
-
-/// [`effective_limits`], without asking the members.
-pub(crate) fn limits_in_force(backend: &Backend, state: &State) -> RetentionLimits {
-    effective_limits(state, backend.cluster.archive_limits(state))
 }
 
 /// Deletes the data that is beyond its limits.
