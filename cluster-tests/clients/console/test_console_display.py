@@ -136,7 +136,7 @@ def test_the_history_calls_nodes_by_their_names(nodes):
 
 
 def test_the_preview_and_the_result_of_an_import_agree():
-    node = Node().serving()
+    node = Node("[xmpp]\narchive_days = 365\n").serving()
     try:
         console = Console(node)
         dump = (DATA / "openfire-5.2-pg_dump.sql.gz").read_bytes()
