@@ -60,6 +60,7 @@ pub mod certificates;
 pub mod cluster;
 pub mod communication_rules;
 pub mod components;
+mod conflicts;
 pub mod csv_import;
 mod date_time;
 pub mod devices;

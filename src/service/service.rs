@@ -22,6 +22,7 @@ use crate::certificates::{CertificateManager, start_upkeep};
 use crate::cluster::ClusterManager;
 use crate::communication_rules::CommunicationRuleManager;
 use crate::components::ComponentManager;
+use crate::conflicts::Retrier;
 use crate::csv_import::CsvImporter;
 use crate::devices::DeviceManager;
 use crate::explain::Explainer;
@@ -145,8 +146,16 @@ impl Service {
         let auth = AuthManager::new(&backend, &ldap, &login_gate)?;
         let oidc = OidcManager::new(&backend, &auth, &login_gate);
         let webhooks = WebhookManager::new(&backend, &feed);
-        let patches = PatchManager::new(&backend, &api_keys, &properties, &users, &webhooks);
-        let rooms = RoomManager::new(&backend, &patches);
+        let retrier = Retrier::new(&backend);
+        let patches = PatchManager::new(
+            &backend,
+            &api_keys,
+            &properties,
+            &users,
+            &webhooks,
+            &retrier,
+        );
+        let rooms = RoomManager::new(&backend, &retrier);
         let manifests = ManifestManager::new(
             &backend,
             &federation,

@@ -108,7 +108,8 @@ impl PatchManager {
                 .await
         };
 
-        self.until_no_conflict(caller, Item::Key(name.to_owned()), attempt)
+        self.retrier
+            .until_no_conflict(caller, Item::Key(name.to_owned()), attempt)
             .await
     }
 }

@@ -60,7 +60,7 @@ impl PatchManager {
             };
             self.backend.execute(Request::part(attempting, whole)).await
         };
-        self.until_no_conflict(&caller, item, attempt).await
+        self.retrier.until_no_conflict(&caller, item, attempt).await
     }
 
     /// The command that stores what a patch makes of its item in this state.

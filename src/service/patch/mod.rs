@@ -7,14 +7,12 @@
 //! merge, schema   the merge and the differences of documents; the check of a patch
 //! document        the types of documents and patches
 //! change, split   executes commands as an atomic change; divides one that is too large
-//! conflicts       repeats a merge if another write came first
 //! legacy_formats  stores whole items before format 7
 //! user, group, room, bookmark, properties, key, webhook   one kind of item each
 //! ```
 
 mod bookmark;
 pub(crate) mod change;
-mod conflicts;
 mod document;
 mod group;
 mod key;
@@ -42,6 +40,7 @@ pub use user::UserDocument;
 pub use webhook::WebhookDocument;
 
 use crate::api_keys::ApiKeyManager;
+use crate::conflicts::Retrier;
 use crate::property_manager::PropertyManager;
 use crate::users::UserManager;
 use crate::webhooks::WebhookManager;
@@ -54,7 +53,7 @@ pub struct PatchManager {
     properties: Arc<PropertyManager>,
     users: Arc<UserManager>,
     webhooks: Arc<WebhookManager>,
-    queues: conflicts::Queues,
+    retrier: Arc<Retrier>,
 }
 
 impl PatchManager {
@@ -64,6 +63,7 @@ impl PatchManager {
         properties: &Arc<PropertyManager>,
         users: &Arc<UserManager>,
         webhooks: &Arc<WebhookManager>,
+        retrier: &Arc<Retrier>,
     ) -> Arc<Self> {
         Arc::new(Self {
             backend: Arc::clone(backend),
@@ -71,7 +71,7 @@ impl PatchManager {
             properties: Arc::clone(properties),
             users: Arc::clone(users),
             webhooks: Arc::clone(webhooks),
-            queues: conflicts::Queues::default(),
+            retrier: Arc::clone(retrier),
         })
     }
 

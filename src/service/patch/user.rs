@@ -96,6 +96,6 @@ impl PatchManager {
         };
 
         let item = Item::account(&self.backend.local(), name, self.backend.domain());
-        self.until_no_conflict(caller, item, attempt).await
+        self.retrier.until_no_conflict(caller, item, attempt).await
     }
 }

@@ -96,7 +96,8 @@ impl PatchManager {
                 .await
         };
 
-        self.until_no_conflict(caller, Item::Webhook(id), attempt)
+        self.retrier
+            .until_no_conflict(caller, Item::Webhook(id), attempt)
             .await
     }
 }

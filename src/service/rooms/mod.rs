@@ -28,12 +28,12 @@ use services::creates_missing;
 use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;
 use crate::backend::Request;
-use crate::patch::PatchManager;
+use crate::conflicts::Retrier;
 
 /// Changes MUC services, rooms, affiliations and occupants.
 pub struct RoomManager {
     backend: Arc<Backend>,
-    patches: Arc<PatchManager>,
+    retrier: Arc<Retrier>,
 }
 
 /// The names of the fields that a request has omitted, and that its room has kept.
@@ -61,10 +61,10 @@ impl Omissions {
 }
 
 impl RoomManager {
-    pub(crate) fn new(backend: &Arc<Backend>, patches: &Arc<PatchManager>) -> Arc<Self> {
+    pub(crate) fn new(backend: &Arc<Backend>, retrier: &Arc<Retrier>) -> Arc<Self> {
         Arc::new(Self {
             backend: Arc::clone(backend),
-            patches: Arc::clone(patches),
+            retrier: Arc::clone(retrier),
         })
     }
 
@@ -128,7 +128,7 @@ impl RoomManager {
             return attempt(caller, state).await;
         }
         let item = Item::Room(definition.address.clone());
-        self.patches.until_no_conflict(caller, item, attempt).await
+        self.retrier.until_no_conflict(caller, item, attempt).await
     }
 
     /// Creates or overwrites many rooms in one log entry. Each room has its own result.

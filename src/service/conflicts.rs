@@ -1,7 +1,7 @@
 //! Makes a read-modify-write cycle atomic, with optimistic concurrency.
 //!
 //! Each attempt carries the entity tag of the item that it has read, and is repeated if another write came first. The
-//! patches of one item take turns on each node, so only nodes compete with each other.
+//! writes of one item take turns on each node, so only nodes compete with each other.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,17 +10,16 @@ use std::time::{Duration, Instant};
 use hearth_base::sync::Mutex;
 use hearth_state::{Item, Precondition, Refusal, RequestId, State};
 
-use super::PatchManager;
-use crate::{Caller, Condition, IdempotencyKey, ServiceError};
+use crate::{Backend, Caller, Condition, IdempotencyKey, ServiceError};
 
 /// The request's deadline usually ends the attempts first.
 const MAX_ATTEMPTS: usize = 1000;
 /// The longest pause that lets other nodes go first.
 const MAX_PAUSE: Duration = Duration::from_millis(200);
 
-/// The lock of each item that is being patched. It guards the duration of the item's last write.
+/// The lock of each item that is being written. It guards the duration of the item's last write.
 #[derive(Default)]
-pub(super) struct Queues(Mutex<BTreeMap<Item, Arc<tokio::sync::Mutex<Duration>>>>);
+struct Queues(Mutex<BTreeMap<Item, Arc<tokio::sync::Mutex<Duration>>>>);
 
 /// A place in an item's queue. The last one to leave removes the queue.
 struct Ticket<'q> {
@@ -55,7 +54,20 @@ impl Drop for Ticket<'_> {
     }
 }
 
-impl PatchManager {
+/// Repeats the writes that conflict. A node has one, so that all its writes of an item share a queue.
+pub(crate) struct Retrier {
+    backend: Arc<Backend>,
+    queues: Queues,
+}
+
+impl Retrier {
+    pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+            queues: Queues::default(),
+        })
+    }
+
     /// Calls `attempt` with the current state until it has not conflicted with another write to `item`. It must execute
     /// one command, for the caller that it is given.
     pub(crate) async fn until_no_conflict(
