@@ -32,6 +32,7 @@
 //! feed, webhooks               the change feed and the message feed; webhooks and their delivery
 //! jobs                         bulk jobs
 //! patch, manifest              partial updates and atomic changes; the configuration as documents
+//! conflicts                    repeats a read-modify-write cycle if another write came first
 //! names, suggestion            reads the names that people type; the nearest name to a misspelt one
 //! explain                      why a user can or cannot log in, join a room or reach an address
 //! import, csv_import, export   import from other servers, CSV user import, XEP-0227 export
