@@ -54,6 +54,7 @@ use self::room_texts::RebuildError;
 use crate::archive::{ArchiveError, ArchiveManager};
 use crate::audit::{AuditManager, DELETION_LABEL};
 use crate::backend::Request;
+use crate::retention_limits::limits_in_force;
 use crate::{AuditText, Backend, Caller, Invalid, ServiceError};
 
 /// How often an undeletion is planned, while other accounts or groups are deleted or renamed.
@@ -168,7 +169,7 @@ impl Undeleter {
         Planner {
             state,
             history,
-            retention: crate::retention::limits_in_force(&self.backend, state),
+            retention: limits_in_force(&self.backend, state),
             domain: self.backend.domain(),
         }
     }
