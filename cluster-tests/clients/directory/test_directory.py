@@ -209,11 +209,12 @@ def test_the_check_says_what_to_change(slapd, nodes):
     assert good and "ann can log in" in says, says
     # As many copy them from Openfire's configuration file.
     use(nodes[0], {"ldap.host": "ldap://localhost", "ldap.searchFilter": "<![CDATA[(&amp;(sAMAccountName={0})(objectClass=user))]]>"})
-    use(nodes[0], {"ldap.posixMode": "true", "ldap.basedn": "x"})
+    misspelt = nodes[0].api("POST", "/system/properties", json={"key": "ldap.basedn", "value": "x"})
+    assert misspelt.status_code == 400 and "ldap.baseDN" in misspelt.text
+    use(nodes[0], {"ldap.posixMode": "true"})
     says = {step["step"]: step["says"] for step in steps()}
-    assert "the correct spelling is ldap.baseDN" in says["settings"] and "ldap.posixMode to false" in says["groups"], says
-    for key in ("ldap.posixMode", "ldap.basedn"):
-        assert nodes[0].api("DELETE", f"/system/properties/{key}").status_code == 200
+    assert "ldap.posixMode to false" in says["groups"], says
+    assert nodes[0].api("DELETE", "/system/properties/ldap.posixMode").status_code == 200
     for key, value, part in [
         ("ldap.host", "127.0.0.1", "certificate: 127.0.0.1"),
         ("ldap.adminPassword", "wrong", "ldap.adminPassword"),
