@@ -179,7 +179,7 @@ def write_on():
             [node] = nodes
             node.resume()
         else:
-            node = Node(faults=[clock]).serving()
+            node = Node("[xmpp]\narchive_days = 365\n", faults=[clock]).serving()
             nodes.append(node)
             for name in ("eve", "kim"):
                 create_user(node, name)
