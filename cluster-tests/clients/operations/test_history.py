@@ -87,7 +87,7 @@ def test_requests_and_writes_are_recorded(nodes):
         ({"range": "1h", "startTime": 1}, 400, "not both"),
         ({"startTime": 2, "endTime": 1}, 400, "before the end"),
         ({"endTime": 2**63 - 1}, 400, "9999"),
-        ({"endTime": "now"}, 400, "Unix seconds"),
+        ({"endTime": "now"}, 400, "endTime must be a whole number"),
         ({"series": "memory,colour"}, 400, "Unknown series"),
         ({"since": "1h"}, 400, "Unknown parameter"),
         ({"startTime": 2**35}, 400, "in the future"),
