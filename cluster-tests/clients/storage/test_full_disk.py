@@ -38,7 +38,7 @@ def test_full_disks_refuse_new_data_until_some_is_deleted():
         client.message(other.jid, "<body>a mistake</body>", "mistake").settle()
 
         leave_free(ballasts[2], 30)
-        expect(first, "disk_space", None)
+        expect(first, "disk_space", "warning", "low disk space")
         bodies = fill(nodes[2], 20)
 
         leave_free(ballasts[1], 34)
