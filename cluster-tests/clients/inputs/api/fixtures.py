@@ -136,7 +136,7 @@ FIXTURES: dict[str, Fixture] = {
     "PATCH /properties": Fixture(
         states.no_new_properties, "/plugins/restapi/v1/system/properties/lamp.color", base={"BODY": b'{"lamp.color": "amber"}'}
     ),
-    "/properties/{propertyKey}": Fixture(states.lamp, "/hearth/v1/properties"),
+    "/properties/{propertyKey}": Fixture(states.lamp, "/properties"),
     "/pubsub/{owner}/{node}": Fixture(states.pubsub_item),
     "/pubsub/{owner}/{node}/{item}": Fixture(states.pubsub_item),
     "GET /quotas/{quota}": Fixture(samples={"?top": [1]}),
