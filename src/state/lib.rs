@@ -156,6 +156,7 @@ pub(crate) use apply::lookups::LookupResult;
 pub use apply::lookups::{Lookup, ReadSet};
 pub use apply::precondition::{Item, Precondition, Tag, TagKey, Tags};
 pub use apply::proposal::{LogEntry, Proposal, RequestId};
+pub use apply::quotes::quote;
 pub use apply::refusal::Refusal;
 pub use apply::transaction::{Applied, Executed, Transaction};
 pub use format_rules::FormatRules;

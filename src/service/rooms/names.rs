@@ -9,7 +9,7 @@ use hearth_base::userref::{listed_name, local_user};
 use hearth_state::affiliations::{Affiliate, Affiliation};
 use hearth_state::rooms::{Address, BareName, Room, UserOrGroup};
 use hearth_state::services::domain_of;
-use hearth_state::{Refusal, State};
+use hearth_state::{Refusal, State, quote};
 
 use crate::names::Named;
 use crate::properties::FEDERATION_IS_OPEN;
@@ -225,7 +225,7 @@ pub(super) fn parse_listed_user(
 
     let bare = bare_name(text, server).map(UserOrGroup::Bare);
     bare.or_else(|| Some(UserOrGroup::Jid(jid?.into())))
-        .ok_or_else(|| Invalid::Jid(text.to_owned()))
+        .ok_or_else(|| Invalid::Jid(quote(text)))
 }
 
 /// Parses an entry of a room's list of groups, which is a name or a group's JID.

@@ -9,6 +9,16 @@ const MAX_QUOTES: usize = 20;
 const REFUSAL_BYTES: usize = 96;
 const ELLIPSIS: &str = "...";
 
+/// As much of this input as an error repeats.
+pub fn quote(text: &str) -> String {
+    if text.len() <= MAX_QUOTE_BYTES {
+        return text.to_owned();
+    }
+
+    let end = text.floor_char_boundary(MAX_QUOTE_BYTES - ELLIPSIS.len());
+    [&text[..end], ELLIPSIS].concat()
+}
+
 impl Refusal {
     /// Every variant is listed, so that a new one cannot be forgotten.
     fn quotes(&mut self) -> &mut [String] {
@@ -113,15 +123,8 @@ impl Refusal {
             all.push(ELLIPSIS.into());
             all.shrink_to_fit();
         }
-        for quote in self
-            .quotes()
-            .iter_mut()
-            .filter(|quote| quote.len() > MAX_QUOTE_BYTES)
-        {
-            let end = (0..=MAX_QUOTE_BYTES - ELLIPSIS.len())
-                .rfind(|at| quote.is_char_boundary(*at))
-                .unwrap_or_default();
-            *quote = [&quote[..end], ELLIPSIS].concat();
+        for text in self.quotes() {
+            *text = quote(text);
         }
     }
 
