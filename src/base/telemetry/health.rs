@@ -238,7 +238,7 @@ checks! {
         "Configure the same limits on all nodes. `hearth cluster retention` shows those that apply or await confirmation.";
     /// A shorter retention will delete messages, files or audit entries. It applies seven days after it was set, or once it is confirmed.
     PendingRetention = "pending_retention", Warning, about Cluster by Leader, impact None,
-        "If that is a mistake, set the longer retention again. Otherwise wait, or run `hearth cluster confirm-retention`.";
+        "If that is a mistake, set the longer retention again. Otherwise `hearth cluster confirm-retention` applies the shorter one now.";
     /// A node uses 80% of the memory that its machine or container allows, or a part of its memory
     /// budget has been 80% full for 10 seconds.
     Memory = "memory", Warning, about Node by EachNode, impact None,
