@@ -430,12 +430,59 @@ def test_a_slow_write_succeeds_and_one_that_is_long_by_design_is_sent_once(balan
     assert slow.keys.count(paths[0]) == (1 if has_statistics(balancer) else 2)
 
 
+def stopped_node():
+    return types.SimpleNamespace(url=f"http://{free_address()}", ports={})
+
+
+def assert_unavailable(answer, content_type):
+    assert (answer.status_code, answer.headers["Retry-After"], answer.headers["Content-Type"]) == (503, "1", content_type)
+    if content_type == "application/json":
+        assert answer.json() == {"resource": "", "message": "No node is available", "exception": "ServiceUnavailableException"}
+    else:
+        assert "<message>No node is available</message>" in answer.text
+
+
 @each_balancer
 def test_without_any_node_the_error_has_the_format_of_the_api(balanced):
-    with balanced([types.SimpleNamespace(url=f"http://{free_address()}", ports={})]) as balancer:
-        answer = requests.get(f"{balancer.url}{API}/users", timeout=TIMEOUT)
-    assert (answer.status_code, answer.headers["Retry-After"], answer.headers["Content-Type"]) == (503, "1", "application/xml")
-    assert "<message>No node is available</message>" in answer.text
+    accepted = {
+        "application/xml": [None, "*/*", "application/xml, application/json;q=0.5"],
+        "application/json": ["application/json", "application/json, text/plain, */*", "application/json, application/xml;q=0.5"],
+    }
+    with balanced([stopped_node()]) as balancer:
+        for content_type, headers in accepted.items():
+            for header in headers:
+                assert_unavailable(requests.get(f"{balancer.url}{API}/users", headers={"Accept": header}, timeout=TIMEOUT), content_type)
+
+
+@each_balancer
+def test_the_error_is_in_json_also_when_every_attempt_fails_at_a_ready_node(balanced):
+    with fake_node(None) as bad, balanced([bad, bad]) as balancer:
+        answer = requests.post(f"{balancer.url}{API}/users", "{}", headers={"Accept": "application/json"}, timeout=TIMEOUT)
+    assert bad.keys and answer.status_code >= 502
+    assert (answer.headers["Content-Type"], answer.json()["exception"]) == ("application/json", "ServiceUnavailableException")
+
+
+@each_balancer
+def test_a_failover_logs_no_secret(balanced, capfd):
+    def add_user(balancer):
+        query = {"type": "add", "secret": SECRET, "username": "ann", "password": "her-password"}
+        return requests.get(f"{balancer.url}{API}/userservice", params=query, timeout=TIMEOUT).status_code
+
+    with fake_node(200) as good, balanced([stopped_node(), good, stopped_node()]) as balancer:
+        eventually(lambda: add_user(balancer) == 200, "the failover")
+        assert [add_user(balancer) for _ in range(3)] == [200] * 3
+    with balanced([stopped_node()]) as balancer:
+        assert add_user(balancer) == 503
+
+    # The fake node logs nothing, so this is the balancer's output.
+    log = "".join(capfd.readouterr())
+    assert SECRET not in log and "her-password" not in log
+
+
+@each_balancer
+def test_the_largest_bearer_token_reaches_a_node(balanced):
+    with fake_node(200) as node, balanced([node]) as balancer:
+        assert requests.get(f"{balancer.url}{API}/users", headers={"Authorization": "Bearer " + "a" * 32 * 1024}, timeout=TIMEOUT).ok
 
 
 @pytest.mark.parametrize("file", ["haproxy.cfg", "nginx.conf"])

@@ -59,7 +59,7 @@ def balanced(nodes, certificate=None):
     environment |= {f"HEARTH_{name}": f"127.0.0.1:{port}" for name, port in at.items()}
     with tempfile.NamedTemporaryFile(prefix="hearth-haproxy-") as config:
         subprocess.run([BALANCER_CONFIG, "haproxy", *["127.0.0.1"] * len(nodes)], stdout=config, check=True)
-        process = subprocess.Popen([find_program("haproxy"), "-f", config.name], env=environment, stdout=subprocess.DEVNULL)
+        process = subprocess.Popen([find_program("haproxy"), "-f", config.name], env=environment)
         try:
             balancer = Balancer({name: free[name] for name in variables})
             eventually(lambda: balancer.server("nodes", 0), "the start of HAProxy")
