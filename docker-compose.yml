@@ -1,4 +1,5 @@
 # A three-node cluster: `docker compose up` needs no setup. `--profile balancer` adds HAProxy in front of it.
+# Requires Compose 2.24 or newer.
 #
 # Node N serves the API at http://127.0.0.1:909N/plugins/restapi/v1, XMPP on ports 53N2 (STARTTLS) and 53N3 (direct TLS), and file
 # uploads on 53N4. The load balancer uses ports 9090, 5222, 5223 and 5443.
@@ -13,11 +14,11 @@
 #   docker compose exec node1 hearth key create follower --scope backup:read --expires never
 #   docker compose --profile backup up --detach --no-deps follower
 #
-# For S3, also set HEARTH_BACKUP_TARGET to s3://BUCKET/PREFIX, and the AWS_* variables below. HEARTH_BACKUP_OPTIONS replaces the
-# options of `hearth backup follow`.
+# For S3, also set HEARTH_BACKUP_TARGET to s3://BUCKET/PREFIX, and put the AWS_* variables in .env. HEARTH_BACKUP_OPTIONS replaces
+# the options of `hearth backup follow`.
 #
-# To upgrade, run `docker compose build`, and then these two commands for one node at a time. A plain `docker compose up` would
-# restart all nodes together.
+# To upgrade, run `docker compose build`, and then these two commands for one node at a time, the second only if the first
+# succeeds. A plain `docker compose up` would restart all nodes together.
 #
 #   docker compose exec node1 hearth cluster next --wait
 #   docker compose up --detach --no-deps --wait node1
@@ -109,14 +110,14 @@ services:
     profiles: [backup]
     depends_on: [node1, node2, node3]
     command: backup follow ${HEARTH_BACKUP_TARGET:-/data} ${HEARTH_BACKUP_OPTIONS:---keep-days=7}
+    # For the variables of S3.
+    env_file:
+      - {path: .env, required: false}
     environment:
       - HEARTH_URL=http://node1:9090,http://node2:9090,http://node3:9090
+      # These override the nodes' credentials in .env, which the follower must not have.
       - HEARTH_API_SECRET=${HEARTH_BACKUP_KEY:-}
-      - AWS_ACCESS_KEY_ID
-      - AWS_SECRET_ACCESS_KEY
-      - AWS_SESSION_TOKEN
-      - AWS_REGION
-      - AWS_ENDPOINT_URL
+      - HEARTH_ADMIN_PASSWORD=
     # As process 1, the command would ignore the signal that stops it.
     init: true
     # The image's check is for a node. The cluster watches the follower, in its health check `backup`.

@@ -45,9 +45,15 @@ def test_the_compose_profile_fills_its_volume(access, tmp_path):
     assert service["profiles"] == ["backup"]
     assert assignments("\n".join(service["environment"]))["HEARTH_URL"] == ",".join(f"http://node{n}:9090" for n in (1, 2, 3))
 
+    # The follower gets all of .env, except the credentials of the nodes.
+    assert service["env_file"] == [{"path": ".env", "required": False}]
+    overrides = assignments("\n".join(service["environment"]))
+    credentials = [name for name in compose["x-node"]["environment"] if re.search("PASSWORD|SECRET", name)]
+    assert {name: overrides[name] for name in credentials} == {"HEARTH_ADMIN_PASSWORD": "", "HEARTH_API_SECRET": "${HEARTH_BACKUP_KEY:-}"}
+
     # A new volume gets the owner of its mount point in the image, where /data belongs to the container's user.
     assert service["volumes"] == ["archive:/data"] and "archive" in compose["volumes"]
     arguments = shlex.split(re.sub(r"\$\{\w+:-(.*?)}", r"\1", service["command"]))
     arguments[arguments.index("/data")] = str(tmp_path)
-    with running([os.environ["HEARTH_BIN"], *arguments], access) as follower:
+    with running([os.environ["HEARTH_BIN"], *arguments], overrides | access) as follower:
         await_restorable(follower, tmp_path)
