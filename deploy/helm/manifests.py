@@ -12,7 +12,7 @@ HERE = pathlib.Path(__file__).parent
 RESOURCES = ("nodes.yaml", "services.yaml", "backup.yaml")
 HEADER = "# Generated from deploy/helm/hearth by `make manifests`.\n"
 # Lines that only concern Helm. The namespace is left to kubectl, and Kustomize restarts the pods when the configuration changes.
-HELM_ONLY = re.compile(r"# Source: |\s*(namespace|checksum/config|helm\.sh/chart|app\.kubernetes\.io/(managed-by|version)): |.*resource-policy")
+HELM_ONLY = re.compile(r"# Source: |\s*(namespace|helm\.sh/chart|app\.kubernetes\.io/(managed-by|version)): |.*(checksum/|resource-policy)")
 CERTIFICATE = """\
 # Enable these once the secret hearth-tls exists. Without them each pod creates its own self-signed certificate.
 # cert = "/etc/hearth-tls/tls.crt"
@@ -25,6 +25,8 @@ KUSTOMIZATION = """\
 # Before the first start, set the domain in hearth.toml and create the Secret:
 #   kubectl create secret generic hearth --from-literal=cluster-secret="$(openssl rand -hex 24)" \\
 #     --from-literal=admin-password=… --from-literal=api-secret=…
+#
+# Apply a change only while all pods are ready. Kubernetes does not check that, and could stop a second pod.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

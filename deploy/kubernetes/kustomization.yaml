@@ -5,6 +5,8 @@
 # Before the first start, set the domain in hearth.toml and create the Secret:
 #   kubectl create secret generic hearth --from-literal=cluster-secret="$(openssl rand -hex 24)" \
 #     --from-literal=admin-password=… --from-literal=api-secret=…
+#
+# Apply a change only while all pods are ready. Kubernetes does not check that, and could stop a second pod.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

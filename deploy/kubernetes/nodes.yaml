@@ -23,7 +23,8 @@ metadata:
 spec:
   replicas: 3
   serviceName: hearth-nodes
-  # Start all pods together, because none becomes ready without a quorum. Updates are still rolling.
+  # Start all pods together, because none becomes ready without a quorum. An update replaces one pod at a time, from the
+  # highest ordinal down, but does not wait for a pod with a lower one. Start it only while all pods are ready.
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate

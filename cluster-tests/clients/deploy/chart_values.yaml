@@ -53,6 +53,7 @@ continuousBackup:
   keepDays: 30
   recipients: [age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p]
   existingSecret: backup-key
+  extraEnv: [{name: AWS_REQUEST_CHECKSUM_CALCULATION, value: when_required}]
   persistence: {size: 100Gi}
   nodeSelector: {pool: backup}
 topologySpread: {kubernetes.io/hostname: DoNotSchedule, topology.kubernetes.io/zone: null}

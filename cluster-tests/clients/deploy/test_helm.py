@@ -4,6 +4,7 @@ import functools
 import json
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tomllib
@@ -13,6 +14,7 @@ import yaml
 
 from deploy.manifests import FOLDER, faults, model, objects
 from harness.deployed_follower import await_restorable, node_with_key, running
+from harness.manual import BLOCK, PAGES
 from harness.needs import require
 from harness.node import Node
 from harness.ports import free_ports
@@ -24,6 +26,8 @@ ROOT = CHART.parents[2]
 VERSION = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]["package"]["version"]
 EVERYTHING = yaml.safe_load(pathlib.Path(__file__).with_name("chart_values.yaml").read_text())
 S3 = {"url": "s3://backups/chat", "existingSecret": "s3", "region": "eu-central-1", "endpoint": "https://s3.example.org", "caConfigMap": "ca"}
+INGRESS = {"enabled": True, "hosts": ["a.example.org", "b.example.org"]}
+TRUSTING = {"proxies": {"trusted": ["10.244.0.0/16"]}}
 COMBINATIONS = {
     "defaults": {},
     "everything": EVERYTHING,
@@ -135,7 +139,8 @@ def test_the_program_accepts_the_configuration(values, tmp_path):
 def test_values_reach_the_configuration():
     config = tomllib.loads(config_text(EVERYTHING))
     services = ["hearth", "hearth.chat", "hearth.chat.svc", "hearth.chat.svc.cluster.local"]
-    assert config["console"]["hosts"] == ["admin.example.org", "hearth.example.org", *services]
+    internal = [name.replace("hearth", "hearth-api") for name in services]
+    assert config["console"]["hosts"] == ["admin.example.org", "hearth.example.org", *services, *internal]
     assert tomllib.loads(config_text({}))["console"]["hosts"] == services
     assert config["telemetry"] == {"otlp_endpoint": EVERYTHING["telemetry"]["otlpEndpoint"]} | EVERYTHING["config"]["telemetry"]
     assert (config["xmpp"]["archive_days"], config["rest"]["docs"], config["cluster"]["down_after_ms"]) == (0, False, 6000)
@@ -261,10 +266,42 @@ def test_the_follower_gets_its_options_and_the_settings_for_s3():
 
     pod = follower_pod({"serviceAccountName": "role", "continuousBackup": {"enabled": True, "s3": {"url": S3["url"]}}})["spec"]
     assert (pod["serviceAccountName"], [one["name"] for one in pod["containers"][0]["env"]]) == ("role", ["HEARTH_API_SECRET"])
+    assert follower_pod(EVERYTHING)["spec"]["containers"][0]["env"][1:] == EVERYTHING["continuousBackup"]["extraEnv"]
+
+
+@pytest.mark.needs("helm")
+def test_the_examples_in_the_manual_give_the_backup_pods_only_their_own_key():
+    blocks = [block for page in ("kubernetes", "kubernetes-maintenance") for block in BLOCK.findall(PAGES[f"docs/operations/{page}.md"])]
+    examples = [yaml.safe_load(text) for language, text in blocks if language == "yaml" and "continuousBackup" in text]
+    assert len(examples) == 2
+    for values in examples:
+        values["continuousBackup"].pop("recipients", None)  # a placeholder
+        for (kind, _), part in render(values).items():
+            if kind in ("Deployment", "CronJob"):
+                secrets = set(re.findall(r'"secretKeyRef": {"name": "(.*?)"', json.dumps(part)))
+                assert secrets - {"hearth-s3"} == {"hearth-backup-key"}
 
 
 def service_ports(values: dict, name: str) -> list[int]:
     return [port["port"] for port in render(values)["Service", name]["spec"]["ports"]]
+
+
+@pytest.mark.needs("helm")
+@pytest.mark.parametrize("values", [EVERYTHING, {"service": {"type": "LoadBalancer"}}], ids=["node-port", "load-balancer"])
+def test_the_plain_http_port_of_the_api_stays_inside_kubernetes(values):
+    parts = render(values)
+    assert [name for kind, name in parts if kind == "Service" and 9090 in service_ports(values, name)] == ["hearth-api"]
+    assert parts["Service", "hearth-api"]["spec"]["type"] == "ClusterIP"
+    assert (9443 in service_ports(values, "hearth")) == ("https" in values)
+    assert set(re.findall(r"--url=([^\"]+)", json.dumps(list(parts.values())))) == {"http://hearth-api:9090"}
+    for rule in parts["Ingress", "hearth"]["spec"]["rules"] if "ingress" in values else []:
+        assert rule["http"]["paths"][0]["backend"]["service"] == {"name": "hearth-api", "port": {"name": "rest"}}
+
+
+@pytest.mark.needs("helm")
+@pytest.mark.parametrize("tls", [{"tls": [{"hosts": ["*.example.org"]}]}, {"tls": [{"secretName": "all"}]}, {"externalTls": True}])
+def test_an_ingress_may_have_a_shared_certificate_or_external_tls(tls):
+    assert ("Ingress", "hearth") in render({"config": TRUSTING, "ingress": INGRESS | tls})
 
 
 @pytest.mark.needs("helm")
@@ -368,6 +405,9 @@ def test_two_releases_in_a_namespace_share_no_name_and_no_pod():
         ({"networkPolicy": {"enabled": True, "federationFrom": [{"podSelector": {}}]}}, "unless federation.enabled"),
         ({"https": {"secretName": "tls"}}, "unless https.enabled"),
         ({"ingress": {"enabled": True}}, "ingress.hosts is empty"),
+        ({"ingress": INGRESS | {"externalTls": True}}, "config.proxies.trusted is empty"),
+        ({"config": TRUSTING, "ingress": INGRESS}, "serve a.example.org without TLS"),
+        ({"config": TRUSTING, "ingress": INGRESS | {"tls": [{"hosts": ["a.example.org"]}]}}, "serve b.example.org without TLS"),
         ({"xmppService": {"enabled": True, "nodePorts": {"rest": 30000}}}, "has only the ports xmpp, xmpps, files"),
         ({"metrics": {"prometheusRule": {"enabled": True, "disabled": ["Typo"]}}}, "no alert is named Typo"),
         ({"continuousBackup": {"enabled": True, "s3": {"existingSecret": "s3"}}}, "unless continuousBackup.s3.url"),

@@ -39,6 +39,11 @@ def ready_replicas(namespace: Namespace) -> int:
     return namespace.api("GET", "statefulsets/hearth", group="apps").json()["status"].get("readyReplicas", 0)
 
 
+def is_observed(namespace: Namespace) -> bool:
+    nodes = namespace.api("GET", "statefulsets/hearth", group="apps").json()
+    return nodes["status"]["observedGeneration"] == nodes["metadata"]["generation"]
+
+
 def await_budget(namespace: Namespace, healthy: int, allowed: int):
     def is_current() -> bool:
         status = namespace.api("GET", "poddisruptionbudgets/hearth", group="policy").json()["status"]
@@ -104,6 +109,56 @@ def test_an_upgrade_replaces_one_pod_at_a_time_and_can_be_rolled_back(namespace)
     assert "archive_days" not in namespace.api("GET", "configmaps/hearth").text
 
 
+def test_an_upgrade_stops_no_ready_pod_while_another_is_down_and_that_pod_can_be_fixed(namespace):
+    def uids() -> list[str | None]:
+        return [uid(namespace, f"pods/hearth-{n}") for n in range(3)]
+
+    def image(n: int) -> str:
+        return namespace.api("GET", f"pods/hearth-{n}").json()["spec"]["containers"][0]["image"]
+
+    def await_replacement(n: int):
+        eventually(lambda: uids()[n] not in (None, old[n]), f"a new pod {n}")
+        assert image(n) == "hearth:9.9.9"
+
+    namespace.deploy({})
+    start_pods(namespace, 3)
+    namespace.set_ready("hearth-0", False)
+    eventually(lambda: ready_replicas(namespace) == 2, "the failure")
+    old, fix = uids(), {"image": {"tag": "9.9.9"}}
+    assert "would stop hearth-1 while hearth-0 is not ready" in namespace.deploy(fix, check=False).stderr
+    assert "would stop hearth-2 while hearth-0 is not ready" in namespace.deploy({"replicas": 2}, check=False).stderr
+    namespace.deploy({"xmppService": {"enabled": True}})  # restarts nothing
+
+    # The procedure in the manual.
+    namespace.deploy(fix, "--set", "updateStrategy.type=OnDelete")
+    eventually(lambda: is_observed(namespace), "the new revision")
+    assert uids() == old
+    namespace.kubectl("delete", "pod", "hearth-0", "--wait=false")
+    await_replacement(0)
+    assert "while hearth-0 is not ready" in namespace.deploy(fix, check=False).stderr
+    assert uids()[1:] == old[1:]
+    namespace.set_ready("hearth-0")
+    namespace.deploy(fix)
+    await_replacement(2)
+
+    # The update waits for that pod, and would do so with other values too.
+    stuck = uids()[2]
+    namespace.deploy({})
+    eventually(lambda: uids()[2] not in (None, stuck), "the reverted pod")
+    assert uids()[1] == old[1]
+
+
+def test_an_upgrade_restarts_no_pod_until_a_stopped_node_is_removed(namespace):
+    namespace.deploy({"replicas": 4})
+    start_pods(namespace, 4)
+    new = {"replicas": 3, "image": {"tag": "9.9.9"}}
+    assert "while it removes hearth-3" in namespace.deploy(new, check=False).stderr
+    namespace.deploy({"replicas": 3})
+    assert "hearth-3 may still be a voter" in namespace.deploy(new, check=False).stderr
+    namespace.kubectl("delete", "pvc", "data-hearth-3", "--wait=false")
+    namespace.deploy(new)
+
+
 def test_scaling_down_is_refused_where_it_would_cost_the_quorum(namespace):
     namespace.deploy({})
     start_pods(namespace, 3)
@@ -123,8 +178,10 @@ def test_the_domain_cannot_change(namespace):
     assert "other.org" not in namespace.api("GET", "configmaps/hearth").text
 
 
-def test_a_load_balancer_for_the_api_gets_a_warning(namespace):
-    assert "plain HTTP on port 9090" in namespace.deploy({"service": {"type": "LoadBalancer"}, "https": {"enabled": True}}).stdout
+def test_a_service_that_becomes_a_load_balancer_loses_its_plain_http_port(namespace):
+    namespace.deploy({})
+    assert "http://hearth-api:9090" in namespace.deploy({"service": {"type": "LoadBalancer"}, "https": {"enabled": True}}).stdout
+    assert [port["port"] for port in namespace.api("GET", "services/hearth").json()["spec"]["ports"]] == [9443, 5222, 5223, 5443]
 
 
 def test_the_plain_manifests_apply_and_helm_can_take_them_over(namespace):

@@ -75,14 +75,15 @@ resources:
 
 # For clients inside the Kubernetes cluster, the Ingress and backups. It has the API, XMPP and file ports.
 service:
-  # Any other type also publishes the API and the console over plain HTTP on port 9090, even with https.enabled.
+  # Any other type publishes the API and the console only with https.enabled. Their plain HTTP port, 9090, then moves to a
+  # Service of the type ClusterIP, with the suffix "-api".
   type: ClusterIP
   annotations: {}
   # Local preserves the addresses of clients, which rate limits depend on. Not used with the type ClusterIP.
   externalTrafficPolicy: Local
   loadBalancerClass: ""
   loadBalancerSourceRanges: []
-  # Fixed node ports by port name: rest, https, xmpp, xmpps, files, web, webs, s2s, s2ss.
+  # Fixed node ports by port name: https, xmpp, xmpps, files, web, webs, s2s, s2ss.
   nodePorts: {}
 
 # Publishes XMPP without the API. It also has the file port, unless filesService is enabled.
@@ -105,7 +106,7 @@ filesService:
   loadBalancerSourceRanges: []
   nodePorts: {}
 
-# Publishes the API, the console, WebSocket and BOSH. Also list the controller's addresses in config.proxies.trusted.
+# Publishes the API, the console, WebSocket and BOSH. Requires the controller's addresses in config.proxies.trusted.
 ingress:
   enabled: false
   className: ""
@@ -114,8 +115,10 @@ ingress:
   hosts: []
   # Path prefixes. For web clients only: [/ws, /http-bind]. For BOSH, raise the controller's read timeout to more than 60 s.
   paths: [/]
-  # As in an Ingress: [{secretName: hearth-ingress-tls, hosts: [hearth.example.org]}].
+  # As in an Ingress: [{secretName: hearth-ingress-tls, hosts: [hearth.example.org]}]. It must cover every host.
   tls: []
+  # Allows hosts without an entry in `tls`. Set it only if TLS is terminated elsewhere, such as at a cloud load balancer.
+  externalTls: false
 
 # Accepts cluster traffic only from the nodes, and optionally restricts the API, metrics, components and other servers. Client
 # ports stay open, and outgoing traffic is not restricted.
@@ -166,7 +169,7 @@ backup:
   keep: 7
   # age public keys to encrypt the backups to. Default: no encryption.
   recipients: []
-  # A Secret whose key api-secret is an API key with the scope backup:read. Default: existingSecret.
+  # A Secret whose key api-secret is an API key with the scope backup:read. Default: existingSecret, which can also write.
   existingSecret: ""
   persistence:
     # Default: the chart creates a claim, which `helm uninstall` keeps.
@@ -187,7 +190,7 @@ continuousBackup:
   keepDays: 7
   # age public keys to encrypt the archive to. Default: no encryption.
   recipients: []
-  # A Secret whose key api-secret is an API key with the scope backup:read. Default: existingSecret.
+  # A Secret whose key api-secret is an API key with the scope backup:read. Default: existingSecret, which can also write.
   existingSecret: ""
   s3:
     # s3://BUCKET/PREFIX. Default: the archive is on the volume below.
@@ -201,6 +204,8 @@ continuousBackup:
     endpoint: ""
     # A ConfigMap whose key ca.crt has the certificates to trust for that service. Default: those of the image.
     caConfigMap: ""
+  # More environment variables, such as [{name: AWS_REQUEST_CHECKSUM_CALCULATION, value: when_required}].
+  extraEnv: []
   # Not used with S3. Choose storage that does not fail together with that of the nodes.
   persistence:
     # Default: the chart creates a claim, which `helm uninstall` keeps.
@@ -230,7 +235,8 @@ tolerations: []
 affinity: {}
 priorityClassName: ""
 
-# RollingUpdate, or OnDelete to restart the pods yourself.
+# RollingUpdate, or OnDelete to restart the pods yourself. `helm upgrade` refuses a rolling update that would stop a ready pod
+# while another is down.
 updateStrategy:
   type: RollingUpdate
 # Covers the 10 s preStop delay and up to 40 s of shutdown.

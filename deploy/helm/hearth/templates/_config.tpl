@@ -62,9 +62,11 @@ need them, and a restart during a scale-down could cost the quorum.
 {{- end }}
 
 {{- /* The console rejects host names that it does not know. */}}
-{{- $name := include "hearth.fullname" . }}
-{{- $qualified := printf "%s.%s" $name .Release.Namespace }}
-{{- $services := list $name $qualified (print $qualified ".svc") (print $qualified ".svc.cluster.local") }}
+{{- $services := list }}
+{{- range $name := list (include "hearth.fullname" .) (include "hearth.apiService" .) }}
+{{- $qualified := printf "%s.%s" $name $.Release.Namespace }}
+{{- $services = concat $services (list $name $qualified (print $qualified ".svc") (print $qualified ".svc.cluster.local")) }}
+{{- end }}
 {{- $ingress := .Values.ingress.enabled | ternary .Values.ingress.hosts list }}
 {{- $console := get $settings "console" | default dict }}
 {{- $_ := set $console "hosts" (concat ($console.hosts | default list) $ingress $services | uniq) }}

@@ -122,7 +122,12 @@ s2ss: 5270
 {{ .Values.metrics.separatePort | ternary "metrics" "rest" }}
 {{- end }}
 
+{{/* The Service with the plain HTTP port of the API, which is never published outside Kubernetes. */}}
+{{- define "hearth.apiService" -}}
+{{ include "hearth.fullname" . }}{{ if ne .Values.service.type "ClusterIP" }}-api{{ end }}
+{{- end }}
+
 {{/* The URL of the API inside the namespace. */}}
 {{- define "hearth.url" -}}
-http://{{ include "hearth.fullname" . }}:{{ (include "hearth.ports" . | fromYaml).rest }}
+http://{{ include "hearth.apiService" . }}:{{ (include "hearth.ports" . | fromYaml).rest }}
 {{- end }}

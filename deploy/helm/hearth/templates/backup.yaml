@@ -3,7 +3,7 @@
 {{- $claim := .persistence.existingClaim | default (printf "%s-backups" (include "hearth.fullname" $)) }}
 # Scheduled cluster backups on a separate volume.
 #
-# Requires `api-secret` in the Secret. An API key with the scope backup:read also works.
+# Requires `api-secret` in the Secret. Prefer a Secret of its own, in which that is an API key with the scope backup:read.
 apiVersion: batch/v1
 kind: CronJob
 metadata:

@@ -11,7 +11,7 @@
 {{- $claim := .persistence.existingClaim | default (printf "%s-archive" (include "hearth.fullname" $)) }}
 # Continuous backup. The pod has no probes: the cluster watches it, in the health check `backup`.
 #
-# Requires `api-secret` in the Secret. An API key with the scope backup:read also works.
+# Requires `api-secret` in the Secret. Prefer a Secret of its own, in which that is an API key with the scope backup:read.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -65,6 +65,9 @@ spec:
             {{- end }}
             {{- if .s3.caConfigMap }}
             - {name: AWS_CA_BUNDLE, value: /etc/s3-ca/ca.crt}
+            {{- end }}
+            {{- with .extraEnv }}
+            {{- toYaml . | nindent 12 }}
             {{- end }}
           {{- include "hearth.optional" (list 10 (pick . "resources")) }}
       {{- if not .s3.url }}

@@ -22,6 +22,8 @@ spec:
         - {action: replace, targetLabel: job, replacement: "{{ $.Release.Namespace }}/{{ include "hearth.fullname" $ }}"}
         # The name of a pod survives a restart, unlike its address.
         - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
+        # The operator sets this label to the name of the port, and Prometheus would then rename Hearth's own label.
+        - {action: labeldrop, regex: endpoint}
         {{- with .relabelings }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

@@ -25,12 +25,19 @@ spec:
   {{- end }}
 {{- end }}
 {{- $ports := include "hearth.ports" . | fromYaml }}
-{{- $api := .Values.https.enabled | ternary (list "rest" "https") (list "rest") }}
+{{- $isPublic := ne .Values.service.type "ClusterIP" }}
+{{- $internal := dict "type" "ClusterIP" "nodePorts" dict }}
+{{- $api := concat ($isPublic | ternary list (list "rest")) (.Values.https.enabled | ternary (list "https") list) }}
 {{- $web := .Values.web.http | ternary (list "web") list }}
 {{- $webs := .Values.web.https | ternary (list "webs") list }}
 {{- $s2s := pick $ports "s2s" "s2ss" | keys | sortAlpha }}
 # For clients: routes to any ready node.
 {{ include "hearth.service" (dict "root" . "suffix" "" "values" .Values.service "ports" (concat $api (list "xmpp" "xmpps" "files") $web $webs $s2s)) }}
+{{- if $isPublic }}
+---
+# The API without TLS, for clients inside Kubernetes, the Ingress and backups.
+{{ include "hearth.service" (dict "root" . "suffix" "-api" "values" $internal "ports" (list "rest")) }}
+{{- end }}
 ---
 # Headless service for peer discovery. It includes pods that are not ready, because otherwise the cluster could never bootstrap.
 apiVersion: v1
@@ -60,5 +67,5 @@ spec:
 {{- end }}
 {{- if .Values.components.enabled }}
 ---
-{{ include "hearth.service" (dict "root" . "suffix" "-components" "values" (dict "type" "ClusterIP" "nodePorts" dict) "ports" (list "components")) }}
+{{ include "hearth.service" (dict "root" . "suffix" "-components" "values" $internal "ports" (list "components")) }}
 {{- end }}
