@@ -87,19 +87,43 @@ pub fn next(nodes: &[Candidate], has_leader: bool) -> Result<usize, RestartBlock
     check_quorum_without(nodes, longest).map(|()| longest)
 }
 
-fn check_quorum_without(nodes: &[Candidate], at: usize) -> Result<(), RestartBlocker> {
-    let voter = |node: &Candidate| Voter {
-        id: node.id,
-        zone: None,
-        is_working: node.unready_reason().is_none(),
-        unreachable: node.unreachable.clone(),
-    };
-    let voters = Voters::from_iter(nodes.iter().filter(|node| node.voter).map(voter));
+/// Checks that stopping the node at this index does not end a quorum that could outlast a restart. This asks less than
+/// [`can_spare`]: five voters pass with one of them down, and so does a cluster that has no quorum to lose.
+///
+/// # Errors
+/// The voter that would have to stand in for it, or else [`RestartBlocker::NoQuorumWithout`].
+pub fn keeps_quorum(nodes: &[Candidate], node: usize) -> Result<(), RestartBlocker> {
+    let is_needed = nodes[node].voter
+        && nodes[node].reachable
+        && nodes.iter().filter(|one| one.voter).count() >= MIN_VOTERS
+        && voters(nodes, |one| one.reachable).has_quorum_without(&[]);
+    if !is_needed {
+        return Ok(());
+    }
 
+    check_quorum_without(nodes, node).map_err(|unconnected| {
+        let mut others = (0..nodes.len()).filter(|at| *at != node && nodes[*at].voter);
+        let unready = |at: usize| Some(RestartBlocker::Node(at, nodes[at].unready_reason()?));
+        others.find_map(unready).unwrap_or(unconnected)
+    })
+}
+
+fn check_quorum_without(nodes: &[Candidate], at: usize) -> Result<(), RestartBlocker> {
+    let voters = voters(nodes, |node| node.unready_reason().is_none());
     let has_quorum = voters.has_quorum_without(&[nodes[at].id]);
     has_quorum
         .then_some(())
         .ok_or(RestartBlocker::NoQuorumWithout(at))
+}
+
+fn voters(nodes: &[Candidate], is_working: fn(&Candidate) -> bool) -> Voters {
+    let voter = |node: &Candidate| Voter {
+        id: node.id,
+        zone: None,
+        is_working: is_working(node),
+        unreachable: node.unreachable.clone(),
+    };
+    nodes.iter().filter(|node| node.voter).map(voter).collect()
 }
 
 /// Nodes restart one at a time, even where the quorum could spare two, so that a bad release stops at the first.
@@ -225,6 +249,38 @@ mod tests {
         nodes[0].unreachable = vec![nodes[2].id];
         assert_eq!(can_spare(&nodes, 0, true), Ok(()));
         assert_eq!(next(&nodes, true), Err(RestartBlocker::NoQuorumWithout(1)));
+    }
+
+    #[test]
+    fn a_restart_loses_the_quorum_only_if_there_is_one_and_the_node_is_needed_for_it() {
+        for (size, down, keeps) in [
+            (1, 0, true),
+            (2, 0, true),
+            (3, 0, true),
+            (3, 1, false),
+            (3, 2, true),
+            (4, 1, false),
+            (5, 1, true),
+            (5, 2, false),
+        ] {
+            let node = |id| Candidate {
+                id,
+                reachable: id >= down,
+                ..three().remove(0)
+            };
+            let mut nodes = Vec::from_iter((0..size).map(node));
+            let last = nodes.len() - 1;
+
+            let blocker = (!keeps).then_some(RestartBlocker::Node(0, "does not answer"));
+            assert_eq!(keeps_quorum(&nodes, last).err(), blocker, "{size} {down}");
+            assert_eq!(keeps_quorum(&nodes, 0), Ok(()), "{size} {down}");
+
+            nodes.push(Candidate {
+                voter: false,
+                ..node(size)
+            });
+            assert_eq!(keeps_quorum(&nodes, last + 1), Ok(()), "{size} {down}");
+        }
     }
 
     #[test]

@@ -186,7 +186,7 @@ def test_a_drain_without_a_name_goes_to_the_first_url_without_a_probe(node):
     with proxy(node, first.append) as one, proxy(node, second.append) as other:
         for verb in ("drain", "undrain"):
             run_cli(None, "cluster", verb, "--url", f"{one},{other}")
-    assert (first, second) == (["POST", "DELETE"], [])
+    assert (first, second) == (["GET", "POST", "DELETE"], [])
 
 
 def test_an_edit_of_a_suspended_key_names_the_takeover_that_resumes_it(node):

@@ -129,6 +129,7 @@ def test_another_node_announces_what_the_first_cannot_deliver(cleanup, receiver)
     config = first.data.with_name("hearth.toml")
     config.write_text(config.read_text().replace(receiver.url, f"https://127.0.0.1:{free_ports(1)[0]}/"))
     first.restart()
+    run_cli(third, "cluster", "next", "--wait", check=True)
     assert run_cli(third, "cluster", "drain").returncode == 0
     assert eventually(lambda: notified(receiver, "drained"), "the notification")[0]["sender"] == node_name(second)
 

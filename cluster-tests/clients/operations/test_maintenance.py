@@ -50,6 +50,12 @@ def test_nodes_that_all_wait_at_once_restart_in_turn(cleanup):
         list(pool.map(restart, nodes))
     eventually(lambda: not in_maintenance(nodes[0]), "the end of the last turn")
 
+    # Of plain drains at the same moment, at most one succeeds, and the others are undone.
+    with ThreadPoolExecutor(3) as pool:
+        drained = [node for node, done in zip(nodes, pool.map(drain, nodes), strict=True) if done.returncode == 0]
+    assert len(drained) <= 1
+    eventually(lambda: [node for node in nodes if not is_ready(node)] == drained, "the others to serve")
+
 
 def test_an_overdue_node_keeps_its_turn_until_it_is_removed(cleanup):
     first, second, _, away = cluster(cleanup, 4)
@@ -66,19 +72,28 @@ def test_an_overdue_node_keeps_its_turn_until_it_is_removed(cleanup):
     assert drain(second, "--wait").returncode == 0
 
 
-def test_an_unsafe_drain_succeeds_with_a_warning(cleanup):
+def test_a_drain_that_would_lose_the_quorum_needs_force(cleanup):
     first, *others = nodes = cluster(cleanup)
     # A load balancer's retry drains no second node.
     for node in nodes:
         assert node.api("POST", "/cluster/drain", own=True, headers={"Idempotency-Key": "drain"}).ok
     assert [node for node in nodes if is_ready(node)] == others
-    drains = [drain(node) for node in nodes]
+    assert drain(first).returncode == 0
+    for refused in (drain(others[0]), drain(first, node_name(others[1]))):
+        assert refused.returncode == 5 and f"would lose the quorum: {node_name(first)} is about to stop" in refused.stderr, refused
+    assert in_maintenance(first) == [node_name(first)] and all(map(is_ready, others))
+
+    drains = [drain(node, "--force") for node in nodes]
     assert [(done.returncode, "not safe" in done.stderr) for done in drains] == [(0, False), (0, True), (0, True)], drains
     eventually(lambda: overview(first)["health"]["summary"].startswith("Critical: no node is ready"), "the finding")
     assert f"undrain --node {node_name(others[0])}" in run_cli(first, "cluster", "undrain", check=True).stderr
     assert not finding(first, "readiness") and len(in_maintenance(first)) == 2
-    for node in others:
-        node.kill()
+
+    # The status shows the failure before the node is declared down.
+    run_cli(others[0], "cluster", "undrain", check=True)
+    others[1].kill()
+    assert drain(first).returncode == 5
+    others[0].kill()
     alone = drain(first)
     assert alone.returncode == 0 and "may not have recorded" in alone.stderr, alone
 

@@ -31,7 +31,8 @@ def test_a_rolling_upgrade_raises_no_critical_alert(cleanup, binary):
 
     hold()
     for node in nodes:
-        assert run_cli(node, "cluster", "drain").returncode == 0
+        # Release 0.4 does not say which node it has drained, which the check of the quorum needs.
+        run_cli(node, "cluster", "drain", *(["--force"] if binary == OLD_0_4 else []), check=True)
         hold()
         node.halt()
         hold()

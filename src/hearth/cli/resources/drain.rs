@@ -2,16 +2,17 @@
 
 use std::time::{Duration, Instant};
 
-use clap::{Arg, ArgMatches};
+use clap::{Arg, ArgAction, ArgMatches};
 use hearth_base::clock::Timestamp;
-use hearth_cluster::restart::TURNS_UNSUPPORTED;
-use hearth_rest::bodies::cluster::{ClusterStatus, NodeDrain};
+use hearth_cluster::restart::{self, TURNS_UNSUPPORTED};
+use hearth_rest::bodies::cluster::{ClusterMember, ClusterStatus, NodeDrain};
 use hearth_rest::handlers as api;
 use hearth_state::FormatRules;
 
 use super::cluster::node_name;
+use super::next::candidate;
 use crate::cli::arguments::duration;
-use crate::cli::client::{Address, ApiRequest, ApiResponse};
+use crate::cli::client::{Address, ApiRequest};
 use crate::cli::failure::Refusal;
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{Verb, verb};
@@ -20,6 +21,7 @@ use crate::node::host_name;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const WAIT: &str = "wait";
+const FORCE: &str = "force";
 const IF_SAFE: &str = "?ifSafe";
 
 pub(super) static DRAIN: Verb = verb(
@@ -46,32 +48,95 @@ fn arguments() -> Vec<Arg> {
         .require_equals(true)
         .default_missing_value("1h")
         .help("Wait for the node's turn and until it is safe to stop, for at most DURATION [default: 1h]");
-    vec![wait]
+    let force = Arg::new(FORCE)
+        .long("force")
+        .action(ArgAction::SetTrue)
+        .conflicts_with_all([WAIT, IF_SAFE])
+        .help("Drain the node even if stopping it would lose the quorum");
+    vec![wait, force]
 }
 
 fn drain(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let once = matches.get_flag(IF_SAFE).then_some(0);
     let Some(seconds) = matches.get_one::<u64>(WAIT).copied().or(once) else {
-        return show(shell, send(shell, verb, matches)?, "drained");
+        return drain_now(&in_strict_order(shell, matches), verb, matches);
     };
     let (since, limit) = (Instant::now(), Duration::from_secs(seconds));
     let has_time = || since.elapsed() < limit;
     let request = retry(shell, has_time, || turn_request(shell, verb, matches))?;
     let response = retry(shell, has_time, || shell.client.execute(&request))?;
-    show(shell, response, "drained and can be stopped now")
+    show(shell, &response.text()?, "drained and can be stopped now")
+}
+
+/// The command checks the quorum itself, because in an upgrade the node still runs the release before.
+fn drain_now(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let send = || request::fetch(shell, verb, matches)?.text();
+    if matches.get_flag(FORCE) {
+        return show(shell, &send()?, "drained");
+    }
+
+    // The node itself reports an unknown name.
+    let before = overview(shell)?;
+    let named = request::text(matches, "?node");
+    let is_meant = |node: &&ClusterMember| match &named {
+        Some(name) => *name == node.name || *name == node.id.to_string(),
+        None => node.id == before.node_id,
+    };
+    if let Some(node) = before.nodes.0.iter().find(is_meant) {
+        check_quorum(&before, node.id)?;
+    }
+
+    // Another node may have been drained at the same time, and a load balancer may have chosen another one.
+    let body = send()?;
+    let drained = serde_json::from_str::<NodeDrain>(&body)?.node;
+    let checked = overview(shell).and_then(|after| check_quorum(&after, drained));
+    let was_serving = before
+        .node(drained)
+        .is_some_and(|node| node.draining == Some(false));
+    if checked.is_err() && was_serving {
+        let undrain = request::to(&api::cluster::UNDRAIN).with(&format!("node={drained}"));
+        shell.client.execute(&undrain)?;
+    }
+
+    checked?;
+    show(shell, &body, "drained")
+}
+
+fn check_quorum(overview: &ClusterStatus, id: u64) -> Result<(), Failure> {
+    let nodes = &overview.nodes.0;
+    let Some(at) = nodes.iter().position(|node| node.id == id) else {
+        return Ok(());
+    };
+
+    let candidates = Vec::from_iter(nodes.iter().map(|node| candidate(overview, node)));
+    restart::keeps_quorum(&candidates, at).map_err(|blocker| {
+        let name = |at: usize| node_name(&nodes[at].name, nodes[at].id);
+        let text = format!(
+            "stopping {} would lose the quorum: {}; add --wait to wait until it is safe, or --force to drain it anyway",
+            name(at),
+            blocker.describe(name)
+        );
+        refusal(Status::Unavailable, text)
+    })
 }
 
 fn undrain(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    show(shell, send(shell, verb, matches)?, "undrained")
+    let response = request::fetch(&in_strict_order(shell, matches), verb, matches)?;
+    show(shell, &response.text()?, "undrained")
 }
 
 /// Without a name, the request acts on the node that gets it, so a busy one must not be passed over.
-fn send(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<ApiResponse, Failure> {
+fn in_strict_order(shell: &CommandContext, matches: &ArgMatches) -> CommandContext {
     let mut shell = shell.clone();
     if request::text(matches, "?node").is_none() {
         shell.client = shell.client.in_strict_order();
     }
-    request::fetch(&shell, verb, matches)
+    shell
+}
+
+fn overview(shell: &CommandContext) -> Result<ClusterStatus, Failure> {
+    let request = request::to(&api::cluster::OVERVIEW);
+    shell.client.execute(&request)?.json()
 }
 
 /// The request always names its node, because each attempt may reach another one.
@@ -80,10 +145,7 @@ fn turn_request(
     verb: &Verb,
     matches: &ArgMatches,
 ) -> Result<ApiRequest, Failure> {
-    let overview: ClusterStatus = shell
-        .client
-        .execute(&request::to(&api::cluster::OVERVIEW))?
-        .json()?;
+    let overview = overview(shell)?;
     // An older release would ignore the condition, and drain the node at once.
     let format = serde_json::from_value(overview.format.into())?;
     if !FormatRules::of(format).records_maintenance() {
@@ -137,13 +199,12 @@ fn retry<T>(
     }
 }
 
-fn show(shell: &CommandContext, response: ApiResponse, state: &str) -> Result<(), Failure> {
-    let body = response.text()?;
+fn show(shell: &CommandContext, body: &str, state: &str) -> Result<(), Failure> {
     if body.is_empty() {
         eprintln!("hearth: {state} through an older release, which records no maintenance");
         return Ok(());
     }
-    let outcome: NodeDrain = serde_json::from_str(&body)?;
+    let outcome: NodeDrain = serde_json::from_str(body)?;
     for warning in &outcome.warnings {
         eprintln!("hearth: warning: {warning}");
     }

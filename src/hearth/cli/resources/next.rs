@@ -115,7 +115,7 @@ fn choose(overview: &ClusterStatus, before: Option<i64>) -> Choice {
     }
 }
 
-fn candidate(overview: &ClusterStatus, node: &ClusterMember) -> Candidate {
+pub(super) fn candidate(overview: &ClusterStatus, node: &ClusterMember) -> Candidate {
     let impairs = |finding: &HealthFinding| {
         let known = Check::named(&finding.check).zip(Severity::named(&finding.severity));
         finding.node == Some(node.id)
