@@ -10,6 +10,7 @@ import pytest
 
 from harness.cli import run_cli
 from harness.node import Node
+from harness.ports import free_address
 from harness.process import exits
 
 pytestmark = pytest.mark.smoke
@@ -83,6 +84,9 @@ def test_a_service_creates_no_store_without_a_domain():
     assert "warning" not in run_cli(node, "property", "set", "billing.rate", "5").stderr
     assert [run_cli(node, "user", "list", f"--json={field}").returncode for field in ("email", "nope")] == [0, 2]
     assert json.loads(run_cli(node, "health", "--json", via="url").stdout) == {"healthy": True, "error": None}
+    elsewhere = {"HEARTH_URL": f"http://{free_address()}", "HEARTH_DATA_DIR": str(node.data)}
+    assert run_cli(None, "health", environment=elsewhere).returncode == 1
+    assert run_cli(None, "health", environment=elsewhere | {"HEARTH_URL": ""}).returncode == 0
     assert node.stop() == 0
 
 

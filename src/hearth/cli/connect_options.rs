@@ -4,6 +4,7 @@
 
 use std::env;
 use std::io;
+use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -19,7 +20,7 @@ use crate::node::SOCKET;
 
 /// Generous, because a node may query all others and each may compute a checksum of its state.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
-pub(crate) const DEFAULT_URL: &str = "http://127.0.0.1:9090";
+const DEFAULT_URL: &str = "http://127.0.0.1:9090";
 /// The default data directories of a local node.
 const DATA_DIRS: [&str; 2] = ["./data", "/var/lib/hearth"];
 
@@ -55,40 +56,81 @@ impl ConnectOptions {
     /// # Errors
     /// A URL, context or file is invalid.
     pub(crate) fn client(&self) -> Result<Client, Failure> {
-        if let Some(dir) = &self.data_dir {
-            return connect_to_socket(&dir.join(SOCKET));
-        }
-        if !self.url.is_empty() {
-            return connect_to_urls(&self.url);
-        }
-        if let Some(name) = &self.context {
-            return connect(&Contexts::of_user()?.read(name)?);
-        }
-        if let Some(urls) = env_value("HEARTH_URL") {
-            return connect_to_urls(&urls.split(',').map(str::to_owned).collect::<Vec<_>>());
-        }
-        let contexts = Contexts::of_user();
-        let in_use = contexts.as_ref().ok().and_then(Contexts::in_use);
-        if let Some(name) = env_value("HEARTH_CONTEXT").or(in_use) {
-            return connect(&contexts?.read(&name)?);
-        }
-        match socket()? {
-            Some(path) => connect_to_socket(&path),
-            None => connect_to_urls(&[DEFAULT_URL.to_owned()]),
+        match self.selection()? {
+            Selection::Socket(path) => connect_to_socket(&path),
+            Selection::Context(context) => connect(&context),
+            Selection::Local => match socket()? {
+                Some(path) => connect_to_socket(&path),
+                None => connect(&with_urls(vec![DEFAULT_URL.to_owned()])),
+            },
         }
     }
+
+    /// A client without credentials, for the probes, which need none.
+    ///
+    /// # Errors
+    /// As [`Self::client`].
+    pub(crate) fn probe_client(&self, timeout: Duration) -> Result<Client, Failure> {
+        let anonymous = |addresses, ca: Option<&Path>| Client::new(addresses, timeout, ca, None);
+        match self.selection()? {
+            Selection::Socket(path) => anonymous(vec![Address::Socket(path)], None),
+            Selection::Context(context) => {
+                anonymous(context.parse_addresses()?, context.ca.as_deref())
+            }
+            // A starting node has no Unix socket yet, and not every user may open it, but it responds on its port.
+            Selection::Local => {
+                let socket = sockets().find(|path| UnixStream::connect(path).is_ok());
+                let address = match socket {
+                    Some(path) => Address::Socket(path),
+                    None => Address::parse(DEFAULT_URL)?,
+                };
+                anonymous(vec![address], None)
+            }
+        }
+    }
+
+    fn selection(&self) -> Result<Selection, Failure> {
+        if let Some(dir) = &self.data_dir {
+            return Ok(Selection::Socket(dir.join(SOCKET)));
+        }
+        if !self.url.is_empty() {
+            return Ok(Selection::Context(with_urls(self.url.clone())));
+        }
+        if let Some(name) = &self.context {
+            return Ok(Selection::Context(Contexts::of_user()?.read(name)?));
+        }
+        if let Some(urls) = env_value("HEARTH_URL") {
+            let urls = urls.split(',').map(str::to_owned).collect();
+            return Ok(Selection::Context(with_urls(urls)));
+        }
+
+        let contexts = Contexts::of_user();
+        let in_use = contexts.as_ref().ok().and_then(Contexts::in_use);
+        Ok(match env_value("HEARTH_CONTEXT").or(in_use) {
+            Some(name) => Selection::Context(contexts?.read(&name)?),
+            None => Selection::Local,
+        })
+    }
+}
+
+/// The nodes that the options, the environment or the current context select.
+enum Selection {
+    Socket(PathBuf),
+    Context(Context),
+    /// None, so the command looks for a node on this machine.
+    Local,
 }
 
 fn env_value(variable: &str) -> Option<String> {
     env::var(variable).ok().filter(|value| !value.is_empty())
 }
 
-fn connect_to_urls(urls: &[String]) -> Result<Client, Failure> {
-    connect(&Context {
-        addresses: urls.to_vec(),
+fn with_urls(addresses: Vec<String>) -> Context {
+    Context {
+        addresses,
         secret: env_value("HEARTH_API_SECRET"),
         ..Context::default()
-    })
+    }
 }
 
 fn connect_to_socket(socket: &Path) -> Result<Client, Failure> {
@@ -119,11 +161,6 @@ fn sockets() -> impl Iterator<Item = PathBuf> {
     let from_env = env::var_os("HEARTH_DATA_DIR").map(PathBuf::from);
     let dirs = from_env.into_iter().chain(DATA_DIRS.map(PathBuf::from));
     dirs.map(|dir| dir.join(SOCKET))
-}
-
-/// The socket of a local node, ignoring permission errors. This is enough for health checks.
-pub(crate) fn find_local_socket() -> Option<PathBuf> {
-    sockets().find(|path| path.symlink_metadata().is_ok())
 }
 
 /// The socket of a local node, if there is one.

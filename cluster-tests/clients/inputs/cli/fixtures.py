@@ -103,7 +103,7 @@ FIXTURES: dict[str, Fixture] = {
     "file upload": Fixture(samples={"FILE": CSV}),
     "group create": Fixture(given("NAME"), samples={"--file": json_files({"name": "filed"})}),
     "group edit": Fixture(given("--description")),
-    "health": Fixture({"--url": "$proxy"}, forms=beside("--ready"), samples={"--url": ["$url"]}),
+    "health": Fixture(forms=beside("--ready")),
     "import": Fixture(
         samples={"DUMP": ["$dump", "$other_dump"], "--only": ["users"], "--exclude": ["users"], "--security-xml": [File("not XML")]},
         forms=({"--check": True, "--yes": OMITTED}, {"--check": True, "--against-cluster": True, "--yes": OMITTED}),

@@ -7,16 +7,14 @@ use hearth_rest::handlers as api;
 use hearth_rest::routes::Endpoint;
 use serde_json::json;
 
-use crate::cli::client::{Address, ApiResponse, Client};
-use crate::cli::{Failure, connect_options, print_stdout, request};
+use crate::cli::client::ApiResponse;
+use crate::cli::connect_options::ConnectOptions;
+use crate::cli::{Failure, print_stdout, request};
 
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Args, Debug)]
 pub(crate) struct Health {
-    /// URL of the node [default: the node on this machine].
-    #[arg(long, value_name = "URL")]
-    url: Option<String>,
     /// Check whether the node is ready to serve, not only whether it is live.
     #[arg(long)]
     ready: bool,
@@ -26,6 +24,8 @@ pub(crate) struct Health {
     /// Print the result as JSON.
     #[arg(long)]
     json: bool,
+    #[command(flatten)]
+    connect: ConnectOptions,
 }
 
 /// An individual liveness or readiness check.
@@ -66,21 +66,9 @@ impl Health {
             &api::health::LIVENESS
         };
         let request = request::to(self.part.map_or(whole, Part::endpoint));
-        let probe = |address| {
-            let client = Client::new(vec![address], PROBE_TIMEOUT, None, None)?;
-            client.send(&request)
-        };
-        let response = match &self.url {
-            Some(url) => probe(Address::parse(url)?),
-            // A starting node has no Unix socket yet, but responds on its port.
-            None => match connect_options::find_local_socket()
-                .map(Address::Socket)
-                .map(&probe)
-            {
-                Some(Ok(response)) => Ok(response),
-                _ => probe(Address::parse(connect_options::DEFAULT_URL)?),
-            },
-        };
+        let client = self.connect.probe_client(PROBE_TIMEOUT);
+        let response = client.and_then(|client| client.send(&request));
+
         // Container probes expect only the exit statuses 0 and 1.
         let checked = response
             .and_then(ApiResponse::success)
