@@ -458,6 +458,21 @@ def test_a_login_needs_the_required_claims(standalone):
     provider.control("tamper", claims={"hd": "corp.example"})
     assert "Logged in as ann" in text(Browser(node, provider).log_in(subject))
 
+    # As with Okta, the ID token has the address, and only UserInfo has its verification and the groups.
+    create_user(node, "bob")
+    for key, value in {"requiredClaims": "groups=chat", "usernameClaim": "email", "usernameSuffix": "@corp.example"}.items():
+        set_property(node, f"oidc.{key}", value)
+
+    def log_in_with_userinfo(**changes):
+        claims = {"email": "bob@corp.example", "email_verified": True, "groups": ["chat"]}
+        provider.control("account", subject="id-bob", claims=claims | changes)
+        provider.control("tamper", claims={"email": "bob@corp.example"})
+        return Browser(node, provider).log_in("id-bob")
+
+    assert_refused(log_in_with_userinfo(groups=["sales"]), "lacks the claim groups")
+    assert_refused(log_in_with_userinfo(email="eve@corp.example"), "has not verified")
+    assert "Logged in as bob" in text(log_in_with_userinfo())
+
 
 def test_administrators_can_be_restricted_to_single_sign_on(standalone):
     node, provider = standalone

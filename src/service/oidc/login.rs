@@ -250,7 +250,7 @@ impl OidcManager {
             })?;
 
         let token = Token::parse(&tokens.id_token)?;
-        let claims = self
+        let mut claims = self
             .verify(state, &token, &settings.issuer, &settings.client_id)
             .await?;
         claims.check_id_token(&settings.client_id, &flow.nonce)?;
@@ -259,21 +259,25 @@ impl OidcManager {
             issuer: settings.issuer.as_str().into(),
             subject: claims.subject()?.into(),
         };
-        if let Some((name, value)) = claims.first_missing(&settings.required_claims) {
-            let reason = format!(
-                "the ID token lacks the claim {name} with the value {}",
-                quoted(value)
-            );
-            return Err(LoginError::refused(reason));
-        }
 
-        // Some providers keep profile claims out of the ID token (OpenID Connect Core §5.4).
-        if state.identities.user(&identity).is_none()
-            && claims.text(&settings.username_claim).is_none()
+        // A provider may keep claims out of the ID token (OpenID Connect Core §5.4). Some do not answer a UserInfo
+        // request at all, so a login whose token suffices makes none.
+        let is_bound = state.identities.user(&identity).is_some();
+        let suffices = claims.first_missing(&settings.required_claims).is_none()
+            && (is_bound || account_to_bind(settings, &claims).is_ok());
+        if !suffices
             && let Some(access_token) = &tokens.access_token
             && let Some(userinfo) = self.userinfo(metadata, access_token, &identity).await?
         {
-            return Ok((identity, userinfo));
+            claims.complete_with(userinfo);
+        }
+
+        if let Some((name, value)) = claims.first_missing(&settings.required_claims) {
+            let reason = format!(
+                "the user lacks the claim {name} with the value {}",
+                quoted(value)
+            );
+            return Err(LoginError::refused(reason));
         }
         Ok((identity, claims))
     }

@@ -165,7 +165,7 @@ properties! {
     OIDC_USERNAME_SUFFIX: Text = "oidc.usernameSuffix", Text::OPTIONAL, trimmed;
     /// The usernames that cannot use single sign-on, such as that of the emergency administrator.
     OIDC_EXCLUDED_USERS: List = stored::OIDC_EXCLUDED, List::new(stored::OIDC_EXCLUDED_DEFAULT, checks::username);
-    /// Claims that every ID token must have, each with its value, such as hd=example.org.
+    /// Claims that every login must have, each with its value, such as hd=example.org.
     /// A claim that is a list must contain the value.
     OIDC_REQUIRED_CLAIMS: List = "oidc.requiredClaims", List::new("", checks::claim);
     /// Whether administrators and delegated administrators must use single sign-on, except the excluded users.

@@ -158,6 +158,18 @@ impl Claims {
         self.0.get(claim)?.as_str()
     }
 
+    /// Adds the claims of a UserInfo response that this token does not have.
+    pub(super) fn complete_with(&mut self, mut userinfo: Self) {
+        // Its verdict is about its own address.
+        if self.0.contains_key("email") && self.text("email") != userinfo.text("email") {
+            userinfo.0.remove("email_verified");
+        }
+
+        for (name, value) in userinfo.0 {
+            self.0.entry(name).or_insert(value);
+        }
+    }
+
     /// Whether a claim is this value, or a list with it.
     fn has(&self, claim: &str, value: &str) -> bool {
         let is_value = |one: &Value| match one {

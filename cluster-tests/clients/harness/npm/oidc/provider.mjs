@@ -32,7 +32,7 @@ function rotate() {
       { client_id: "portal", client_secret: secret, redirect_uris: [], response_types: [], grant_types: ["client_credentials"] },
     ],
     jwks: { keys: [...new Set(Object.values(keys))].map(({ kid, privateKey }) => ({ kid, ...privateKey.export({ format: "jwk" }) })) },
-    claims: { profile: ["preferred_username"], email: ["email", "email_verified"] },
+    claims: { profile: ["preferred_username", "groups"], email: ["email", "email_verified"] },
     findAccount: (_, sub) => ({ accountId: sub, claims: () => ({ sub, ...state.accounts[sub] }) }),
     cookies: { keys: [secret] },
     pkce: { required: () => true },
