@@ -41,6 +41,17 @@ def test_only_a_terminal_shows_units(node):
     assert ["pubsub.bytes", "50", "MB"] in [line.split()[:3] for line in terminal_lines(node, "quota", "list")]
 
 
+def test_a_document_cannot_control_the_terminal(node):
+    name = "Eve\x9b2J"
+    assert node.api("POST", "/users", json={"username": "eve", "password": "secret", "name": name}).ok
+    assert node.api("PUT", "/users/eve/vcard", data=f"<vCard xmlns='vcard-temp'><FN>{name}</FN></vCard>".encode(), headers={"Content-Type": "text/xml"}).ok
+
+    for command in ("vcard show eve", "user export eve", "user show eve --json", "user list --json=name", "api GET /users/eve"):
+        assert name in cli_output(node, *command.split()), command
+        shown = "".join(terminal_lines(node, *command.split()))
+        assert "Eve\\u009b2J" in shown and "\x9b" not in shown, command
+
+
 def test_a_confirmation_says_whether_the_change_can_be_undone(node):
     assert "hearth backup undelete" in run_cli(node, "user", "delete", "mira").stderr
     assert "cannot be undone" in run_cli(node, "user", "erase", "mira").stderr

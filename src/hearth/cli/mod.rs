@@ -258,7 +258,7 @@ fn is_broken_pipe(failure: &Failure) -> bool {
 
 /// Prints to standard output, ignoring a broken pipe.
 fn print_stdout(text: &str) -> Result<(), Failure> {
-    let mut out = std::io::stdout().lock();
+    let mut out = output::terminal::stdout();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Ok(()),
         result => Ok(result?),

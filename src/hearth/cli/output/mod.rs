@@ -6,6 +6,7 @@ mod cell;
 mod items;
 mod pretty;
 mod table;
+pub(crate) mod terminal;
 
 use std::collections::HashMap;
 use std::io::{self, BufWriter, IsTerminal, Read, Write};
@@ -148,7 +149,7 @@ impl Output {
     /// # Errors
     /// Standard output is closed.
     pub(crate) fn line(&self, item: &Value, columns: &[Column]) -> Result<(), Failure> {
-        let mut out = io::stdout().lock();
+        let mut out = terminal::stdout();
         let mut cells = columns.iter().map(|(_, key)| text(key, &item[*key]));
         let line = match (&self.json, self.quiet) {
             (Some(fields), _) if is_all(fields) => item.to_string(),
@@ -233,7 +234,7 @@ impl Output {
 }
 
 fn stdout() -> impl Write {
-    BufWriter::with_capacity(64 << 10, io::stdout().lock())
+    BufWriter::with_capacity(64 << 10, terminal::stdout())
 }
 
 fn destination() -> Destination {

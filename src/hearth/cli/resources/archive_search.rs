@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 
 use crate::cli::body;
 use crate::cli::commands::backup::target::OutputFile;
+use crate::cli::output::terminal;
 use crate::cli::progress::Ticker;
 use crate::cli::request::{self, text};
 use crate::cli::shell::CommandContext;
@@ -93,7 +94,7 @@ fn search(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(
         })
     };
     let Some(name) = file else {
-        return write_to(&mut io::stdout(), io::stdout().is_terminal());
+        return write_to(&mut terminal::stdout(), io::stdout().is_terminal());
     };
     if Path::new(&name).is_dir() {
         return Err(refusal(

@@ -14,7 +14,7 @@ use hearth_rest::handlers as api;
 use self::convert::{Converter, Omitted, Server};
 use super::backup::target::OutputFile as NewFile;
 use crate::cli::connect_options::ConnectOptions;
-use crate::cli::output::Output;
+use crate::cli::output::{Output, terminal};
 use crate::cli::progress::Progress;
 use crate::cli::{Failure, Status, refusal, request};
 
@@ -69,7 +69,7 @@ impl Export {
                 converter.write_ejabberd(&mut BufWriter::new(&mut file))?;
                 file.finish()?;
             }
-            (_, None) => converter.write_ejabberd(&mut BufWriter::new(io::stdout()))?,
+            (_, None) => converter.write_ejabberd(&mut BufWriter::new(terminal::stdout()))?,
         }
         let Omitted {
             locked,
