@@ -3,6 +3,7 @@
 import datetime
 import os
 import pathlib
+import re
 import shutil
 import time
 
@@ -112,6 +113,11 @@ def test_a_restored_cluster_deletes_more_only_after_a_confirmation(cleanup, tmp_
     cli_output(node, "cluster", "confirm-retention", "--yes")
     eventually(lambda: kept(node) == list(AGES)[1:], "the purge")
     assert "archive_days" not in warnings(node)
+
+    # The restore has skipped many ids of the audit log, which are not entries.
+    cli_output(node, "property", "set", "securityAudit.daystolive", 1)
+    announced = eventually(lambda: re.search(r"(\d+) audit entries", warnings(node, "pending_retention")), "the count")
+    assert int(announced[1]) == len(node.api("GET", "/logs/security").json()["logs"])
 
 
 def test_the_count_is_by_the_real_time_although_the_newest_message_is_old(cleanup, tmp_path):
