@@ -9,6 +9,7 @@
 //! input, kind             decompresses and decodes a file, and detects its format
 //! sql, hsqldb, row        read SQL dumps and Openfire's embedded database as table rows
 //! openfire, passwords     convert Openfire's tables and passwords to import lines
+//! security, aes_modes     read Openfire's security.xml, and decrypt its properties
 //! xep0227                 reads XEP-0227 exports
 //! account_data, privacy   PubSub nodes, documents and privacy lists of accounts
 //! merge                   emits messages in chronological order, without duplicates
@@ -26,6 +27,7 @@
 //! `hearth_service::import` turns the import lines into commands.
 
 mod account_data;
+mod aes_modes;
 mod api_access;
 mod archiving;
 mod balance;
@@ -46,6 +48,7 @@ mod problem;
 mod report;
 mod row;
 pub mod scratch;
+mod security;
 mod spool;
 mod sql;
 mod submission;
@@ -54,7 +57,7 @@ mod xep0227;
 pub use dump::Dump;
 pub use options::{Options, ReaderWrapper};
 pub use parts::{Part, Parts};
-pub use passwords::SecurityFile;
 pub use problem::{DumpError, Result};
 pub use report::{Lines, Report, Section, kind_label};
+pub use security::SecurityFile;
 pub use submission::Batch;

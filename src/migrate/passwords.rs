@@ -14,65 +14,21 @@ use hearth_base::config::cpu_count;
 use hearth_base::secrets::{Credential, DEFAULT_ITERATIONS, ScramHash, Secret, Verifier};
 use hearth_base::sync::Mutex;
 use hearth_service::import::line::{Account, Line};
-use hearth_xml::Element;
 use sha1::Sha1;
 use sha2::{Digest, Sha256};
 
-use super::problem::{DumpError, Result};
+use super::aes_modes::strip_padding;
+use super::problem::Result;
+use super::security::SecurityFile;
 
-const BLOCK_SIZE: usize = 8;
+/// The block size of Blowfish.
+pub(crate) const BLOCK_SIZE: usize = 8;
 /// The PBKDF2 iteration count for deriving a key with the salt in `security.xml`.
 const KDF_ITERATIONS: u32 = 100_000;
-/// The encryption key for properties if `security.xml` specifies none.
-const DEFAULT_KEY: &str = "Blowfish-CBC";
 /// The number of accounts whose credentials are derived in one batch.
 const CREDENTIAL_BATCH_SIZE: usize = 512;
 /// The number of rows tried to find out which of two keys is in use.
 pub(crate) const KEY_PROBE_ROWS: usize = 20;
-
-/// The encryption settings in Openfire's `conf/security.xml`.
-#[derive(Clone, Debug, Default)]
-pub struct SecurityFile {
-    salt: Option<Vec<u8>>,
-    /// The encryption key for properties, itself encrypted.
-    key: Option<Secret>,
-}
-
-impl SecurityFile {
-    /// # Errors
-    /// The text is not a `security.xml`.
-    pub fn parse(text: &str) -> Result<Self> {
-        let invalid = || DumpError::new("this is not Openfire's conf/security.xml");
-
-        // The parser rejects comments, so they are removed first.
-        let plain = strip_comments(text.trim_start_matches('\u{feff}')).ok_or_else(invalid)?;
-        let root = Element::stored(plain.trim()).map_err(|_| invalid())?;
-        let encrypt = root.child("encrypt", "").ok_or_else(invalid)?;
-
-        let blowfish = encrypt.child("blowfish", "");
-        let text = |parent: Option<&Element>, name| {
-            let text = parent?.child(name, "")?.text().trim().to_owned();
-            (!text.is_empty()).then_some(text)
-        };
-        let is_salted = text(blowfish, "kdf").is_some_and(|kdf| kdf == "pbkdf2");
-        let salt = text(blowfish, "salt").filter(|_| is_salted);
-        Ok(Self {
-            salt: salt.and_then(|salt| BASE64.decode(salt.as_bytes()).ok()),
-            key: text(encrypt.child("key", ""), "current").map(Secret::new),
-        })
-    }
-}
-
-/// The XML without its comments. `None` if one is not closed.
-fn strip_comments(mut xml: &str) -> Option<String> {
-    let mut plain = String::new();
-    while let Some((before, comment)) = xml.split_once("<!--") {
-        plain.push_str(before);
-        xml = comment.split_once("-->")?.1;
-    }
-    plain.push_str(xml);
-    Some(plain)
-}
 
 /// Decrypts values that Openfire has encrypted with Blowfish.
 #[derive(Default)]
@@ -93,17 +49,6 @@ impl SecretDecryptor {
         let plain = Sha1::digest(key.as_bytes()).to_vec();
         Self {
             keys: [plain].into_iter().chain(salted).collect(),
-        }
-    }
-
-    /// The decryptor for encrypted properties.
-    pub(crate) fn for_properties(security: Option<&SecurityFile>) -> Self {
-        let default = Self::new(Some(DEFAULT_KEY), security);
-        let own = security.and_then(|security| security.key.as_ref());
-        let own = own.and_then(|own| default.decrypt_text(own.expose()));
-        match own {
-            Some(key) => Self::new(Some(&key), security),
-            None => default,
         }
     }
 
@@ -153,14 +98,8 @@ fn decrypt(text: &str, key: &[u8]) -> Option<String> {
         cipher.decrypt_block(block.into());
     }
 
-    let padding = usize::from(*clear.last()?);
-    let end = clear.len().checked_sub(padding)?;
-    let is_padded = (1..=BLOCK_SIZE).contains(&padding)
-        && clear[end..]
-            .iter()
-            .all(|byte| usize::from(*byte) == padding);
-    let (units, rest) = clear[..end].as_chunks::<2>();
-    if !is_padded || !rest.is_empty() {
+    let (units, rest) = strip_padding(&clear, BLOCK_SIZE)?.as_chunks::<2>();
+    if !rest.is_empty() {
         return None;
     }
     let units: Vec<u16> = units.iter().map(|unit| u16::from_be_bytes(*unit)).collect();
@@ -313,16 +252,5 @@ mod tests {
             matches_password(&bob.clone().unwrap(), "Tr0ub4dor&3")
                 && !matches_password(&bob.unwrap(), "x")
         );
-    }
-
-    #[test]
-    fn security_xml_is_parsed_and_other_files_are_rejected() {
-        let text = "<security><!-- <x --><encrypt><blowfish><kdf>pbkdf2</kdf><salt>AAAA</salt></blowfish></encrypt></security>";
-        assert_eq!(SecurityFile::parse(text).unwrap().salt, Some(vec![0, 0, 0]));
-        let plain = text.replace("pbkdf2", "sha1");
-        assert_eq!(SecurityFile::parse(&plain).unwrap().salt, None);
-        for other in ["", "<jive/>", "<security>", "<!-- "] {
-            assert!(SecurityFile::parse(other).is_err(), "{other}");
-        }
     }
 }

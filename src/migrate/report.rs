@@ -19,6 +19,8 @@ struct Notes {
     all: Vec<(String, BTreeSet<String>)>,
     /// The index of each reason in `all`.
     positions: HashMap<String, usize>,
+    /// The reasons whose objects are all named, however many there are.
+    unabridged: BTreeSet<&'static str>,
 }
 
 impl Notes {
@@ -33,8 +35,13 @@ impl Notes {
         }
     }
 
-    fn remove(&mut self, reason: &str) {
-        self.all.retain(|(other, _)| other != reason);
+    fn remove(&mut self, subject: &str, reason: &str) {
+        self.all.retain_mut(|(other, subjects)| {
+            if other == reason {
+                subjects.remove(subject);
+            }
+            !subjects.is_empty()
+        });
         let reasons = self.all.iter().map(|(reason, _)| reason.clone());
         self.positions = reasons.zip(0..).collect();
     }
@@ -46,7 +53,11 @@ impl Notes {
 
     fn lines(&self) -> Lines {
         let note = |(reason, subject): &(String, BTreeSet<String>)| {
-            (shortened(subject.iter()), reason.clone())
+            let max = match self.unabridged.contains(reason.as_str()) {
+                true => subject.len(),
+                false => NAMES_MAX,
+            };
+            (shortened(subject.iter(), max), reason.clone())
         };
         Lines::Notes {
             shown: self.all.iter().take(REASONS_MAX).map(note).collect(),
@@ -67,7 +78,7 @@ pub(crate) enum Severity {
 /// A property of the target cluster that settles a decision or a warning.
 #[derive(Clone, Debug)]
 pub(crate) struct Remedy {
-    pub key: &'static str,
+    pub key: String,
     /// `None` accepts any value that is not empty.
     pub value: Option<String>,
 }
@@ -141,8 +152,8 @@ pub struct Report {
     lost: Notes,
     decisions: Notes,
     warnings: Notes,
-    /// The remedies, keyed by the reason of the decision or warning that each clears.
-    remedies: Vec<(&'static str, Remedy)>,
+    /// The remedies, each with the subject and the reason of the decision or warning that it clears.
+    remedies: Vec<(String, &'static str, Remedy)>,
     /// Whether the current part is skipped, so that nothing is recorded.
     is_silent: bool,
 }
@@ -302,16 +313,22 @@ impl Report {
     ) {
         if !self.is_silent {
             self.note(severity, subject, reason);
-            self.remedies.push((reason, remedy));
+            self.remedies.push((subject.to_owned(), reason, remedy));
         }
+    }
+
+    /// Makes the human-readable report name every object that this reason applies to.
+    pub(crate) fn name_all(&mut self, reason: &'static str) {
+        self.decisions.unabridged.insert(reason);
+        self.lost.unabridged.insert(reason);
     }
 
     /// Clears the decisions and warnings that the properties of the target cluster have already settled.
     pub fn apply_remedies(&mut self, property: impl Fn(&str) -> Option<String>) {
-        for (reason, remedy) in &self.remedies {
-            if property(remedy.key).is_some_and(|value| remedy.accepts(value.trim())) {
-                self.decisions.remove(reason);
-                self.warnings.remove(reason);
+        for (subject, reason, remedy) in &self.remedies {
+            if property(&remedy.key).is_some_and(|value| remedy.accepts(value.trim())) {
+                self.decisions.remove(subject, reason);
+                self.warnings.remove(subject, reason);
             }
         }
     }
@@ -392,7 +409,7 @@ impl Report {
 
 impl Passwords {
     fn counts(&self) -> Vec<(u64, String)> {
-        let names = shortened(self.none.iter());
+        let names = shortened(self.none.iter(), NAMES_MAX);
         let all = [
             (self.readable + self.hashed_only, "accounts keep their password".to_owned()),
             (
@@ -469,9 +486,9 @@ pub fn kind_label(key: &str) -> &str {
 
 /// Joins the first few names. Control characters are replaced, so that user-supplied names cannot
 /// affect a terminal.
-fn shortened<'n>(names: impl ExactSizeIterator<Item = &'n String>) -> String {
-    let more = names.len().saturating_sub(NAMES_MAX);
-    let names: Vec<&str> = names.take(NAMES_MAX).map(String::as_str).collect();
+fn shortened<'n>(names: impl ExactSizeIterator<Item = &'n String>, max: usize) -> String {
+    let more = names.len().saturating_sub(max);
+    let names: Vec<&str> = names.take(max).map(String::as_str).collect();
     let mut text = names.join(", ");
     if more > 0 {
         text += &format!(" and {more} more");

@@ -10,7 +10,7 @@ use hearth_service::import::line::{Account, AccountExtras, Line, Seen};
 use hearth_service::users::{KEY_MAX, NAME_MAX};
 use hearth_xml::Element;
 
-use super::{Openfire, normalize_username, settings};
+use super::{Openfire, normalize_username};
 use crate::passwords::{KEY_PROBE_ROWS, SecretDecryptor, SourceAccount, credential};
 use crate::privacy::{self, PrivacyLists, StoredList};
 use crate::row::{Row, sanitized};
@@ -46,6 +46,9 @@ fn scram_credential(row: &Row) -> Option<Credential> {
     )
 }
 
+/// The property with the key that encrypts passwords.
+pub(super) const PASSWORD_KEY: &str = "passwordKey";
+
 /// The properties of each user, as pairs of name and value.
 type UserProperties = HashMap<Localpart, Vec<(String, String)>>;
 /// The locked accounts, each with the end of its lockout, if any.
@@ -62,8 +65,8 @@ struct AccountTables {
 struct PasswordReader {
     /// Whether Openfire authenticated users against its database. If not, no password is imported.
     is_used: bool,
-    /// Whether the dump has a readable `passwordKey`.
-    has_key: bool,
+    /// What to tell the operator about an encrypted password that cannot be decrypted.
+    advice: &'static str,
     decryptor: SecretDecryptor,
 }
 
@@ -98,15 +101,6 @@ impl PasswordReader {
             plain: non_empty("plainpassword").map(str::to_owned).or(decrypted),
             credentials,
             is_encrypted: encrypted.is_some(),
-        }
-    }
-
-    /// What to tell the operator about an encrypted password that cannot be decrypted.
-    fn advice(&self) -> &'static str {
-        if self.has_key {
-            "has an encrypted password that cannot be read: pass Openfire's conf/security.xml with --security-xml, or set a new one afterwards"
-        } else {
-            "has an encrypted password, and the dump lacks its key, the property passwordKey: set a new one afterwards"
         }
     }
 }
@@ -205,9 +199,21 @@ impl Openfire {
         properties
     }
 
+    fn password_advice(&self) -> &'static str {
+        if self.undecryptable.contains_key(PASSWORD_KEY) {
+            "has an encrypted password, and its key, the property passwordKey, cannot be decrypted: correct that, or set a new password afterwards"
+        } else if self.property(PASSWORD_KEY).is_none() {
+            "has an encrypted password, and the dump lacks its key, the property passwordKey: set a new one afterwards"
+        } else if self.options.security.is_none() {
+            "has an encrypted password that cannot be read: pass Openfire's conf/security.xml with --security-xml, or set a new one afterwards"
+        } else {
+            "has an encrypted password that cannot be decrypted with passwordKey and this security.xml: pass the file that the server had when the dump was made, or set a new password afterwards"
+        }
+    }
+
     fn password_reader(&self, users: &BTreeMap<Localpart, Row>) -> PasswordReader {
-        let key = self.password_key();
-        let mut decryptor = SecretDecryptor::new(key.as_deref(), self.options.security.as_ref());
+        let key = self.property(PASSWORD_KEY);
+        let mut decryptor = SecretDecryptor::new(key, self.options.security.as_ref());
 
         // An account with both an encrypted password and a SCRAM credential shows which key is in use.
         let samples: Vec<_> = users
@@ -224,7 +230,7 @@ impl Openfire {
 
         PasswordReader {
             is_used: self.uses_database("auth"),
-            has_key: key.is_some(),
+            advice: self.password_advice(),
             decryptor,
         }
     }
@@ -248,7 +254,7 @@ impl Openfire {
         }
         if password.is_encrypted && password.plain.is_none() && password.credentials.is_empty() {
             self.report
-                .require_decision(name.to_string(), passwords.advice());
+                .require_decision(name.to_string(), passwords.advice);
         }
 
         let text = |column| row.text(column).map(|text| sanitized(text, NAME_MAX));
@@ -362,14 +368,6 @@ impl Openfire {
                 self.after_accounts.push(Line::Seen(Seen { username, at }));
             }
         }
-    }
-
-    /// The key that encrypts passwords. It may itself be encrypted.
-    fn password_key(&self) -> Option<String> {
-        let mut rows = self.rows("ofproperty").iter();
-        let row = rows.find(|row| row.name("name") == "passwordKey")?;
-        let decryptor = SecretDecryptor::for_properties(self.options.security.as_ref());
-        settings::value(row.clone(), &decryptor)
     }
 
     fn count_password(&mut self, account: &Account, is_readable: bool) {

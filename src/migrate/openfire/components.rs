@@ -8,8 +8,7 @@ use hearth_service::import::check;
 use hearth_service::import::line::{ExternalComponent, Line};
 use hearth_state::components::SharedSecret;
 
-use super::{Openfire, settings};
-use crate::passwords::SecretDecryptor;
+use super::Openfire;
 use crate::row::Row;
 
 /// The secret of components that have none of their own. It is not imported as a property.
@@ -26,13 +25,11 @@ const NO_SECRET: &str = "an external component without a secret, and xmpp.compon
 const UNLISTED: &str = "Hearth has no default secret: register the components that Openfire did not list as allowed with hearth component create";
 
 impl Openfire {
-    pub(super) fn convert_components(&mut self, domain: &Domain, decryptor: &SecretDecryptor) {
+    pub(super) fn convert_components(&mut self, domain: &Domain) {
         let mut properties = self.rows("ofproperty").iter();
-        let default_row = properties
-            .find(|row| row.name("name") == DEFAULT_SECRET)
-            .cloned();
-        let admits_unlisted = default_row.is_some() && self.property(POLICY) != Some("whitelist");
-        let default_secret = default_row.and_then(|row| settings::value(row, decryptor));
+        let has_default = properties.any(|row| row.name("name") == DEFAULT_SECRET);
+        let admits_unlisted = has_default && self.property(POLICY) != Some("whitelist");
+        let default_secret = self.property(DEFAULT_SECRET).map(str::to_owned);
         let rows = self.take("ofextcomponentconf");
         if admits_unlisted || rows.iter().any(is_allowed) {
             self.report.record_loss("the component port", LISTENER);

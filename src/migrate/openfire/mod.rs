@@ -45,6 +45,7 @@ use super::passwords::{self, SourceAccount};
 use super::problem::{DumpError, Result};
 use super::report::{Passwords, Report};
 use super::row::Row;
+use super::security::Undecryptable;
 use super::sql::{self, DumpInfo, Sink};
 use super::{Options, Part, ReaderWrapper, hsqldb, input::Input};
 
@@ -97,6 +98,8 @@ pub(crate) struct Openfire {
     report: Report,
     message_digest: MessageDigest,
     tables: HashMap<String, Vec<Row>>,
+    /// The properties whose values are unknown, by name.
+    undecryptable: BTreeMap<String, Undecryptable>,
     contacts: rosters::Contacts,
     documents: documents::Documents,
     nodes: nodes::Nodes,
@@ -198,6 +201,8 @@ impl Openfire {
 
         let info = read_rows(path, format, wrap, &mut openfire)?;
         openfire.check_version(path, &info)?;
+        openfire.decrypt_properties();
+        openfire.report_undecryptable();
         openfire.check_completeness(&info);
         openfire.convert(&info)?;
 
@@ -284,7 +289,7 @@ impl Openfire {
         let release = match schema {
             Some(26) => "Openfire 4.2 ",
             Some(38) => "Openfire 5.1 ",
-            Some(40) => "Openfire 5.2 ",
+            Some(39..=42) => "Openfire 5.2 ",
             _ => "Openfire ",
         };
         let schema = schema.map_or("of an unknown version".into(), |schema| {
@@ -338,6 +343,9 @@ impl Openfire {
                 "ofconversation" | "ofconparticipant" => {
                     "the Monitoring plugin's list of conversations; only their messages are imported"
                 }
+                "offasttoken" => {
+                    "login tokens (XEP-0484), which are not imported: each client needs its password for the first login"
+                }
                 _ => "an unsupported table, such as one of a plugin",
             };
             self.report.lose_unnamed(&table, rows, reason);
@@ -350,6 +358,10 @@ impl Openfire {
     /// The domain is a property. Very old servers kept it in a file, so it is inferred from room
     /// affiliations.
     fn find_domain(&self) -> Result<Domain> {
+        if let Some(cause) = self.undecryptable.get("xmpp.domain") {
+            let reason = cause.reason();
+            return Err(DumpError::new(format!("the property xmpp.domain {reason}")));
+        }
         if let Some(domain) = self.property("xmpp.domain") {
             let domain = Domain::parse(domain.trim());
             return domain

@@ -72,8 +72,11 @@ impl Openfire {
             };
             // A list may have to be different in Hearth.
             let value = (!matches!(when, Set)).then(|| value.trim().to_owned());
-            self.report
-                .note_unless(severity, Remedy { key, value }, key, reason);
+            let remedy = Remedy {
+                key: key.to_owned(),
+                value,
+            };
+            self.report.note_unless(severity, remedy, key, reason);
         }
         if self.applied_default(API_ENABLED) == Some("false") {
             let reason = "Openfire served no REST API, but Hearth does, for administrators, at the address of its console";
@@ -88,8 +91,8 @@ impl Openfire {
     }
 
     fn report_archiving(&mut self) {
-        let remedy = |key, value: bool| Remedy {
-            key,
+        let remedy = |key: &str, value: bool| Remedy {
+            key: key.to_owned(),
             value: Some(value.to_string()),
         };
         if self.applied_default(CHAT_ARCHIVING) == Some("false") {

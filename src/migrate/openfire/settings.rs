@@ -8,20 +8,21 @@ use hearth_service::properties::{
     check_applicable,
 };
 use hearth_state::properties::{
-    ADMIN_GROUP, ADMINS, MAX_KEY_CHARS, MAX_VALUE_CHARS, canonical_key,
+    ADMIN_GROUP, ADMINS, MAX_KEY_CHARS, MAX_VALUE_CHARS, canonical_key, is_secret,
 };
 
+use super::accounts::PASSWORD_KEY;
 use super::unsupported::WEB_LISTENERS;
 use super::{Openfire, components};
 use crate::api_access::API_ACCESS_PROPERTIES;
-use crate::passwords::SecretDecryptor;
 use crate::report::{Remedy, Severity};
 use crate::row::Row;
+use crate::security::PropertyReader;
 use crate::{Part, archiving};
 
 /// Prefixes of properties that only concern Openfire's internals.
 const INTERNAL_PREFIXES: [&str; 27] = [
-    "passwordKey",
+    PASSWORD_KEY,
     "adminConsole",
     "admin",
     "cache",
@@ -88,7 +89,7 @@ const CONVERTED: [&str; 5] = [
     "xmpp.domain",
     ADMINS,
     OLD_ADMINS,
-    "passwordKey",
+    PASSWORD_KEY,
     components::DEFAULT_SECRET,
 ];
 
@@ -100,6 +101,59 @@ fn is_internal(name: &str) -> bool {
 }
 
 impl Openfire {
+    /// Replaces the encrypted values in `ofProperty` with their clear text, or with NULL if that fails, so that
+    /// no later step sees a ciphertext.
+    pub(super) fn decrypt_properties(&mut self) {
+        let reader = PropertyReader::new(self.options.security.as_ref());
+        for row in self.tables.get_mut("ofproperty").into_iter().flatten() {
+            match reader.value(row) {
+                Ok(clear) => {
+                    if let Some(value) = row.text_mut("propvalue") {
+                        *value = clear;
+                    }
+                }
+                Err(cause) => {
+                    row.take("propvalue");
+                    let key = row.name("name").to_owned();
+                    self.undecryptable.insert(key, cause);
+                }
+            }
+        }
+    }
+
+    /// Asks for a decision about each property that cannot be decrypted, since its value may be a restriction.
+    pub(super) fn report_undecryptable(&mut self) {
+        for (key, cause) in self.undecryptable.clone() {
+            let reason = cause.reason();
+            self.report.name_all(reason);
+
+            let is_skipped = self.skip_reason(&key).is_some() && !CONVERTED.contains(&key.as_str());
+            if is_skipped && is_secret(&key) {
+                continue;
+            }
+
+            // A skipped property, such as a provider, can affect any part.
+            let is_wanted = if key.starts_with(DIRECTORY) || key == PASSWORD_KEY {
+                self.options.parts.has(Part::Users)
+            } else {
+                is_skipped || self.options.parts.has(Part::Settings)
+            };
+            self.report.set_recording(is_wanted);
+
+            // A value in Hearth settles this only where it would take precedence over the dump's.
+            if is_skipped || API_ACCESS_PROPERTIES.contains(&key.as_str()) {
+                self.report.require_decision(key, reason);
+            } else {
+                let remedy = Remedy {
+                    key: key.clone(),
+                    value: None,
+                };
+                self.report
+                    .note_unless(Severity::Decision, remedy, &key, reason);
+            }
+        }
+    }
+
     pub(super) fn convert_settings(&mut self, domain: &Domain) {
         self.report_missing_features(domain);
 
@@ -110,11 +164,10 @@ impl Openfire {
         self.report_guests();
         self.report_restrictions();
 
-        let decryptor = SecretDecryptor::for_properties(self.options.security.as_ref());
-        self.convert_components(domain, &decryptor);
+        self.convert_components(domain);
         self.convert_federation();
         self.convert_packet_filter(domain);
-        let directory = self.convert_properties(&decryptor);
+        let directory = self.convert_properties();
 
         // The LDAP settings stand in for the accounts, so they belong to that part.
         self.begin_part(Part::Users);
@@ -128,13 +181,13 @@ impl Openfire {
     }
 
     /// Converts the rows of `ofProperty`. The LDAP settings are returned instead, since they are sent first.
-    fn convert_properties(&mut self, decryptor: &SecretDecryptor) -> Directory {
+    fn convert_properties(&mut self) -> Directory {
         let mut directory = Directory::default();
         let mut applied = 0;
 
         // Copied rather than taken, because later steps of the import read some of them.
         for row in self.rows("ofproperty").to_vec() {
-            let Some(property) = self.read_property(row, decryptor) else {
+            let Some(property) = self.read_property(row) else {
                 continue;
             };
             if archiving::report_property(&mut self.report, &property.key, &property.value) {
@@ -153,8 +206,12 @@ impl Openfire {
     }
 
     /// The property in a row. `None` if it is not sent to the cluster, in which case the row is accounted for.
-    fn read_property(&mut self, mut row: Row, decryptor: &SecretDecryptor) -> Option<Property> {
+    fn read_property(&mut self, mut row: Row) -> Option<Property> {
         let key = row.take("name").unwrap_or_default();
+        if let Some(cause) = self.undecryptable.get(&key) {
+            self.report.lose("ofproperty", 1, key, cause.reason());
+            return None;
+        }
         if let Some(reason) = self.skip_reason(&key) {
             let loss = (!CONVERTED.contains(&key.as_str())).then_some(reason);
             self.report.settle(&[("ofproperty", 1)], &key, loss);
@@ -166,11 +223,7 @@ impl Openfire {
             return None;
         }
 
-        let Some(value) = value(row, decryptor) else {
-            let reason = "is an encrypted property that cannot be read";
-            self.report.lose("ofproperty", 1, key, reason);
-            return None;
-        };
+        let value = row.take("propvalue").unwrap_or_default();
         if key.chars().count() > MAX_KEY_CHARS || value.chars().count() > MAX_VALUE_CHARS {
             let reason = "is a property that is too long";
             self.report.lose("ofproperty", 1, key, reason);
@@ -238,10 +291,11 @@ impl Openfire {
         }
 
         let mut set = directory.settings.iter();
-        if !set.any(|property| property.key == LDAP_ADMIN_PASSWORD.key) {
-            let reason = "is not in the dump, or cannot be read: pass Openfire's conf/security.xml with --security-xml, or set this property in Hearth before the import (--check does not see it there)";
+        let has_password = set.any(|property| property.key == LDAP_ADMIN_PASSWORD.key);
+        if !has_password && !self.undecryptable.contains_key(LDAP_ADMIN_PASSWORD.key) {
+            let reason = "is not in the dump: set this property in Hearth before the import (--check does not see it there)";
             let remedy = Remedy {
-                key: LDAP_ADMIN_PASSWORD.key,
+                key: LDAP_ADMIN_PASSWORD.key.to_owned(),
                 value: None,
             };
             self.report.note_unless(
@@ -332,14 +386,5 @@ impl Openfire {
                 self.report.record_loss(what, reason);
             }
         }
-    }
-}
-
-/// The value in clear text.
-pub(super) fn value(mut row: Row, decryptor: &SecretDecryptor) -> Option<String> {
-    let value = row.take("propvalue").unwrap_or_default();
-    match row.is_set("encrypted") {
-        true => decryptor.decrypt_text(&value),
-        false => Some(value),
     }
 }

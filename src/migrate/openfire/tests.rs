@@ -5,7 +5,7 @@ use std::io::Write;
 use hearth_service::import::ImportResult;
 use hearth_service::import::line::{Line, Property};
 
-use crate::{Batch, Dump, Options, Part, Parts, Report};
+use crate::{Batch, Dump, Options, Part, Parts, Report, SecurityFile};
 
 /// The first line of each table names its columns.
 const TABLES: [(&str, &str); 8] = [
@@ -66,10 +66,14 @@ fn write_dump(more: &[(&str, &str)]) -> tempfile::NamedTempFile {
 
 /// Like [`read`], with additional rows or tables.
 fn read_with(more: &[(&str, &str)]) -> (String, Vec<Line>) {
-    let file = write_dump(more);
-    let dump = Dump::read(file.path(), Options::default(), &|file| Box::new(file)).unwrap();
+    let (report, lines) = read_file(&write_dump(more), Options::default());
+    (report.to_string(), lines)
+}
+
+fn read_file(file: &tempfile::NamedTempFile, options: Options) -> (Report, Vec<Line>) {
+    let dump = Dump::read(file.path(), options, &|file| Box::new(file)).unwrap();
     assert_balanced(&dump.report);
-    let (report, mut lines) = (dump.report.to_string(), Vec::new());
+    let (report, mut lines) = (dump.report.clone(), Vec::new());
     let mut take = |line| {
         lines.push(line);
         Ok(())
@@ -591,4 +595,88 @@ fn group_names_resolve_by_the_collation_of_the_source() {
             assert_eq!(report.contains(note), members == 1, "{report}");
         }
     }
+}
+
+/// Properties that the AES class of Openfire 4.9.2 has encrypted with [`OWN_KEY`], and no IV.
+const ENCRYPTED: [(&str, &str); 7] = [
+    ("passwordKey", "ds3Z3vTjTqn6cWunYzsbAg=="),
+    ("admin.authorizedUsernames", "zM3rE6SvaSP6tOYsIdhlpg=="),
+    ("ldap.host", EXAMPLE_ORG),
+    ("ldap.adminDN", EXAMPLE_ORG),
+    ("ldap.adminPassword", EXAMPLE_ORG),
+    ("xmpp.component.defaultSecret", EXAMPLE_ORG),
+    ("xmpp.muc.masterkey", EXAMPLE_ORG),
+];
+const EXAMPLE_ORG: &str = "n5TbwQ3+pABvwWQ3ptRbTg==";
+const OWN_KEY: &str = "shWwUYemJUfpg8LFe6PBp0Wrydu1lbF/n5XCOUR9z0w=";
+
+/// Reads a dump with the [`ENCRYPTED`] properties, and a `security.xml` that lists them.
+fn read_encrypted(key: &str) -> (Report, String) {
+    let rows = ENCRYPTED.map(|(name, value)| format!("{name}\t{value}"));
+    let file = write_dump(&[
+        ("ofproperty", &rows.join("\n")),
+        ("ofproperty", "provider.user.className\tLdapUserProvider"),
+        ("ofextcomponentconf", "subdomain, permission\nbot\tallowed"),
+    ]);
+
+    let names = ENCRYPTED
+        .map(|(name, _)| format!("<name>{name}</name>"))
+        .concat();
+    let security = format!(
+        "<security><encrypt><algorithm>AES</algorithm><key><current>{key}</current></key><property>{names}</property></encrypt></security>"
+    );
+    let options = Options {
+        security: Some(SecurityFile::parse(&security).unwrap()),
+        ..Options::default()
+    };
+    let (report, lines) = read_file(&file, options);
+    let lines = serde_json::to_string(&lines).unwrap();
+    assert!(!lines.contains(EXAMPLE_ORG), "{lines}");
+    (report, lines)
+}
+
+#[test]
+fn every_step_sees_encrypted_properties_in_clear_text() {
+    let (report, lines) = read_encrypted(OWN_KEY);
+    let report = report.to_string();
+    assert!(!report.contains("decrypted"), "{report}");
+    assert!(!report.contains("without a secret"), "{report}");
+    assert_reports(&lines, &[r#""ldap.adminDN","value":"example.org""#]);
+}
+
+#[test]
+fn each_property_that_cannot_be_decrypted_is_named_until_it_is_set() {
+    let (mut report, lines) = read_encrypted("");
+    assert!(!lines.contains("ldap.admin"), "{lines}");
+    let cause = "cannot be decrypted with the algorithm and key in this security.xml";
+    let decisions = report.to_decide().unwrap().to_string();
+    let all = format!(
+        "admin.authorizedUsernames, ldap.adminDN, ldap.adminPassword, ldap.host, passwordKey, xmpp.component.defaultSecret: {cause}"
+    );
+    assert_reports(&decisions, &[&all]);
+    assert!(!decisions.contains("is not in the dump"), "{decisions}");
+    assert_reports(
+        &report.to_string(),
+        &[&format!("xmpp.muc.masterkey: {cause}")],
+    );
+
+    report.apply_remedies(|key| (key == "ldap.adminPassword").then(|| "set".to_owned()));
+    let decisions = report.to_decide().unwrap().to_string();
+    assert_reports(&decisions, &["ldap.adminDN, ldap.host"]);
+}
+
+#[test]
+fn schema_42_and_its_tokens_belong_to_openfire_5_2() {
+    let mut file = tempfile::NamedTempFile::new().unwrap();
+    let dump = write_dump(&[("offasttoken", "username, mechanism\nann\tHT-SHA-256-NONE")]);
+    let dump = std::fs::read_to_string(dump.path()).unwrap();
+    let dump = dump.replace("openfire\t38", "openfire\t42");
+    file.write_all(dump.as_bytes()).unwrap();
+
+    let (report, _) = read_file(&file, Options::default());
+    let texts = [
+        "Openfire 5.2 (schema 42)",
+        "offasttoken (1 rows): login tokens",
+    ];
+    assert_reports(&report.to_string(), &texts);
 }

@@ -240,7 +240,7 @@ impl Openfire {
             let reason = "Hearth refuses LDAP without TLS: set ldap.startTlsEnabled to true in Hearth before the import, or ldap.allowPlaintext to accept that passwords cross the network unencrypted (--check does not see them there)";
             for key in [LDAP_START_TLS.key, LDAP_ALLOW_PLAINTEXT.key] {
                 let remedy = Remedy {
-                    key,
+                    key: key.to_owned(),
                     value: Some(true.to_string()),
                 };
                 self.report

@@ -40,7 +40,7 @@ pub(crate) struct Import {
     // clap does not require an option that conflicts with a given one.
     #[arg(long, requires = "check", conflicts_with_all = ["replace", "yes"])]
     against_cluster: bool,
-    /// Openfire's conf/security.xml, which newer installations need to decrypt passwords.
+    /// Openfire's conf/security.xml, which is needed to decrypt passwords and properties.
     #[arg(long, value_name = "FILE")]
     security_xml: Option<PathBuf>,
     /// Import only these parts: users, rosters, groups, rooms, messages (offline messages),
