@@ -3,6 +3,7 @@
 //! age is a standard format, so its tools can decrypt a backup without Hearth.
 
 use std::cell::OnceCell;
+use std::collections::HashSet;
 use std::fmt::Display;
 use std::fs;
 use std::io::{self, BufReader, Read, Write};
@@ -11,7 +12,9 @@ use std::path::{Path, PathBuf};
 use age::armor::ArmoredReader;
 use age::stream::StreamWriter;
 pub use age::x25519::Recipient;
-use age::{DecryptError, Decryptor, Encryptor, IdentityFile};
+use age::{DecryptError, Decryptor, EncryptError, Encryptor, IdentityFile};
+use age_core::format::{FileKey, Stanza};
+use uuid::Uuid;
 
 /// The start of an age file, binary and in ASCII armour.
 const MAGIC: [&[u8]; 2] = [
@@ -21,6 +24,33 @@ const MAGIC: [&[u8]; 2] = [
 /// The start of a post-quantum recipient and of its identity.
 const PQ_RECIPIENT: &str = "age1pq1";
 const PQ_IDENTITY: &str = "AGE-SECRET-KEY-PQ-1";
+/// The type of the stanza that a [`ClusterLabel`] writes.
+const CLUSTER_TAG: &str = "hearth-cluster";
+
+/// Names a cluster in the header of an age file, which is not encrypted. age ignores a stanza whose type it does not know.
+struct ClusterLabel(Uuid);
+
+impl age::Recipient for ClusterLabel {
+    fn wrap_file_key(&self, _: &FileKey) -> Result<(Vec<Stanza>, HashSet<String>), EncryptError> {
+        let stanza = Stanza {
+            tag: CLUSTER_TAG.to_owned(),
+            args: vec![self.0.to_string()],
+            body: Vec::new(),
+        };
+        Ok((vec![stanza], HashSet::new()))
+    }
+}
+
+/// The cluster that the first stanza of an age file names.
+pub(crate) fn labelled_cluster(start: &[u8]) -> Option<Uuid> {
+    let text = String::from_utf8_lossy(start);
+    let stanza = text.lines().nth(1)?.strip_prefix("-> ")?;
+    stanza.strip_prefix(CLUSTER_TAG)?.trim().parse().ok()
+}
+
+pub(crate) fn is_encrypted(start: &[u8]) -> bool {
+    MAGIC.iter().any(|magic| start.starts_with(magic))
+}
 
 /// A writer that encrypts if there are recipients.
 pub enum Output<W: Write> {
@@ -63,13 +93,18 @@ fn unusable(key: &str) -> String {
 }
 
 impl<W: Write> Output<W> {
+    /// The id of a `cluster` stays readable without a key, for [`Origin`](crate::Origin).
+    ///
     /// # Errors
     /// The output failed.
-    pub fn new(out: W, recipients: &[Recipient]) -> io::Result<Self> {
+    pub fn new(out: W, recipients: &[Recipient], cluster: Option<Uuid>) -> io::Result<Self> {
         if recipients.is_empty() {
             return Ok(Self::Plain(out));
         }
-        let recipients = recipients.iter().map(|one| one as &dyn age::Recipient);
+
+        let label = cluster.map(ClusterLabel);
+        let label = label.iter().map(|one| one as &dyn age::Recipient);
+        let recipients = label.chain(recipients.iter().map(|one| one as &dyn age::Recipient));
         let encryptor = Encryptor::with_recipients(recipients).map_err(io::Error::other)?;
         Ok(Self::Encrypted(encryptor.wrap_output(out)?))
     }
@@ -135,7 +170,7 @@ impl Keys {
         let read = input.by_ref().take(64).read_to_end(&mut start);
         read.map_err(|error| DecryptionError::Input(error.to_string()))?;
 
-        let is_encrypted = MAGIC.iter().any(|magic| start.starts_with(magic));
+        let is_encrypted = is_encrypted(&start);
         let input = BufReader::new(io::Cursor::new(start).chain(input));
         if !is_encrypted {
             return Ok(Box::new(input));

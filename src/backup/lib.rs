@@ -9,6 +9,7 @@
 //! error        why an archive cannot be read or written
 //! storage      where an archive is: a directory or an S3 bucket
 //! encryption   age, for the files of an archive and for single backups
+//! origin       which cluster a single backup is from
 //! names        the layout of an archive
 //! marker       its id and its version
 //! writer       writes its files
@@ -33,6 +34,7 @@ mod error;
 mod follower;
 mod marker;
 mod names;
+mod origin;
 mod replay;
 mod restoration;
 mod spool;
@@ -50,6 +52,7 @@ pub use catalog::{Catalog, Choice, Goal, ListedBase};
 pub use error::{ArchiveError, BoxError};
 pub use follower::{Cluster, Follower, FollowerOptions};
 pub use names::History;
+pub use origin::Origin;
 pub use restoration::{Records, Restoration, RestoreOptions};
 pub use storage::Target;
 pub use timeline::Period;

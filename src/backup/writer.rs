@@ -80,7 +80,7 @@ impl ArchiveWriter {
         fill: impl FnOnce(&mut dyn Write) -> io::Result<T>,
     ) -> Result<T, ArchiveError> {
         let write = || {
-            let mut out = Output::new(self.target.storage.create(key)?, recipients)?;
+            let mut out = Output::new(self.target.storage.create(key)?, recipients, None)?;
             let result = fill(&mut out)?;
             out.finish()?.finish().map(|()| result)
         };

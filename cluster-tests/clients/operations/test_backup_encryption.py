@@ -20,6 +20,12 @@ def test_a_backup_in_ascii_armour_is_restored(node, tmp_path):
     assert checksums[0] == checksums[1]
     done = run_cli(None, "restore", armoured, "--identity", key, "--data-dir", tmp_path / "data")
     assert done.returncode == 0, done.stderr
+
+    # age ignores the stanza that names the cluster.
+    recipient = subprocess.run(["age-keygen", "-y", key], check=True, capture_output=True, text=True).stdout.strip()
+    run_cli(node, "backup", "--recipient", recipient, plain, check=True)
+    assert subprocess.run(["age", "--decrypt", "--identity", key, plain], check=True, capture_output=True).stdout.startswith(b"HRTHBKUP")
+
     armoured.write_text(armoured.read_text()[:-200])
     done = run_cli(None, "backup", "verify", armoured, "--identity", key)
     assert done.returncode != 0 and "damaged or cut off" in done.stderr, done.stderr

@@ -19,7 +19,7 @@ import pytest
 import requests
 
 from harness import uploads
-from harness.backups import Archive, BackupFollower, S3Archive, applied_index, backup_key, last_index_of
+from harness.backups import RECIPIENT, Archive, BackupFollower, S3Archive, applied_index, backup_key, last_index_of
 from harness.chat_api import call, get, ready, send, succeeds
 from harness.cli import cli_output, run_cli
 from harness.cluster import leader, start_cluster
@@ -581,6 +581,21 @@ def test_the_follower_continues_with_a_restored_cluster_in_the_same_archive(clea
         assert groups(restored) == {"Common", *(f"Abandoned {number}" for number in range(20))}
     with archive.restored("--cluster", new) as (restored, _):
         assert groups(restored) == {"Common", "New"}
+
+
+def test_a_backup_neither_deletes_nor_replaces_one_of_another_cluster(mistakes, tmp_path):
+    foreign, own = (tmp_path / f"hearth-2020-01-0{day}T000000Z.backup" for day in (1, 2))
+    shutil.copy(pathlib.Path(__file__).parents[2] / "released/7/backup", foreign)
+    content = foreign.read_bytes()
+    for _ in range(2):
+        cli_output(mistakes.node, "backup", "--recipient", RECIPIENT, own)
+
+    refused = run_cli(mistakes.node, "backup", foreign)
+    assert refused.returncode == 1 and "it is a backup of cluster" in refused.stderr, refused
+
+    rotated = run_cli(mistakes.node, "backup", "--keep", 1, tmp_path, check=True)
+    assert "leaves the backups of the other cluster" in rotated.stderr
+    assert (foreign.read_bytes(), own.exists(), len(list(tmp_path.iterdir()))) == (content, False, 2)
 
 
 def new_ids(node: Node, count: int) -> tuple[list[str], set[int]]:

@@ -4,6 +4,7 @@
 mod follow;
 mod followers;
 mod list;
+mod rotation;
 mod source;
 pub(crate) mod target;
 pub(crate) mod undelete;
@@ -23,6 +24,7 @@ use rustix::process::setpriority_process;
 use serde_json::Value;
 pub(crate) use source::Source;
 use target::OutputFile;
+use uuid::Uuid;
 
 use crate::cli::client::{ApiResponse, Client};
 use crate::cli::connect_options::ConnectOptions;
@@ -42,7 +44,7 @@ const NICENESS: i32 = 19;
 /// secret.
 ///
 /// If records or files are missing, the backup is still written, but the exit status is 7 and --keep
-/// deletes nothing.
+/// deletes nothing. A backup of another cluster is never replaced or deleted.
 #[derive(Args, Debug)]
 #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
 pub(crate) struct Backup {
@@ -54,7 +56,7 @@ pub(crate) struct Backup {
     /// Encrypt the backup to this age public key; can be repeated.
     #[arg(long, value_name = "KEY")]
     recipient: Vec<String>,
-    /// If FILE is a directory, keep this many backups in it and delete older ones.
+    /// If FILE is a directory, keep this many backups of this cluster in it and delete its older ones.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..))]
     keep: Option<u32>,
     #[command(flatten)]
@@ -105,7 +107,7 @@ impl Backup {
             return Ok(());
         };
         if let Some(count) = self.keep {
-            target::keep_newest(&written, count.try_into()?)?;
+            rotation::keep_newest(&written, count.try_into()?)?;
         }
         summary.insert(0, ("file", written.to_string_lossy().into()));
         show(&self.output, summary)
@@ -118,9 +120,15 @@ impl Backup {
         file: &Path,
         recipients: &[encryption::Recipient],
     ) -> Result<(Option<PathBuf>, Fields), Failure> {
-        let out = encryption::Output::new(OutputFile::open(file)?, recipients)?;
+        let out = OutputFile::open(file)?;
         let response = client.send(&request::to(&api::backup::READ))?;
         let input = Progress::new(response.success()?.reader(), "backing up", None);
+
+        let (cluster, input) = peek_cluster(input)?;
+        if let Some(path) = out.path() {
+            rotation::check_replaceable(path, cluster)?;
+        }
+        let out = encryption::Output::new(out, recipients, Some(cluster))?;
 
         // Everything read here is also written out. Only a valid backup gets its final name.
         let out = RefCell::new(out);
@@ -141,6 +149,18 @@ impl Backup {
         }
         Ok((written, summary))
     }
+}
+
+/// Returns the cluster that a backup is from, and the whole backup.
+fn peek_cluster(mut input: impl Read) -> Result<(Uuid, impl Read), Failure> {
+    let start = RefCell::new(Vec::new());
+    let tee = TeeReader {
+        input: &mut input,
+        out: &start,
+    };
+    let cluster = BackupReader::open(tee)?.header().cluster;
+
+    Ok((cluster, io::Cursor::new(start.into_inner()).chain(input)))
 }
 
 /// Has the cluster record the time of the backup. The node that sent it cannot know that it was stored.

@@ -3,14 +3,13 @@
 //! It is written under a temporary name and renamed when complete, so a partial file is never
 //! mistaken for a backup.
 
-use std::cmp::Ordering;
 use std::fs::{self, File, OpenOptions, Permissions, TryLockError};
 use std::io::{self, IsTerminal, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use hearth_base::clock::Timestamp;
-use hearth_service::backup::{EXTENSION, file_name};
+use hearth_service::backup::file_name;
 use rustix::fs::OFlags;
 
 use crate::cli::{Failure, Status, refusal};
@@ -90,6 +89,11 @@ impl OutputFile {
         Ok(Self { file, names })
     }
 
+    /// The path that [`Self::finish`] creates or replaces, if the output is a regular file.
+    pub(super) fn path(&self) -> Option<&Path> {
+        self.names.as_ref().map(|(_, path)| path.as_path())
+    }
+
     /// Syncs the file and renames it durably. Returns the final path if there is one.
     ///
     /// # Errors
@@ -127,47 +131,9 @@ impl Write for OutputFile {
     }
 }
 
-fn folder(path: &Path) -> &Path {
+pub(super) fn folder(path: &Path) -> &Path {
     let parent = path.parent().filter(|dir| !dir.as_os_str().is_empty());
     parent.unwrap_or(Path::new("."))
-}
-
-/// Keeps `backup` and the `count - 1` before it in its directory, and deletes older ones. Only files
-/// with generated names are considered. A later name comes from a wrong clock, and nothing shows
-/// which clock that was, so such a file is neither counted nor deleted.
-///
-/// # Errors
-/// An I/O error occurred.
-pub(crate) fn keep_newest(backup: &Path, count: usize) -> io::Result<()> {
-    let mut older = Vec::new();
-    for entry in fs::read_dir(folder(backup))? {
-        let entry = entry?;
-        let (name, path) = (entry.file_name(), entry.path());
-        if !is_generated_name(&name.to_string_lossy()) {
-            continue;
-        }
-        match Some(name.as_os_str()).cmp(&backup.file_name()) {
-            Ordering::Less => older.push(path),
-            Ordering::Equal => {}
-            Ordering::Greater => eprintln!(
-                "hearth: {} is dated in the future, so --keep leaves it alone; check the clock",
-                path.display()
-            ),
-        }
-    }
-    older.sort();
-    let mut surplus = older.iter().rev().skip(count.saturating_sub(1));
-    surplus.try_for_each(fs::remove_file)
-}
-
-/// Whether `name` has the format of [`file_name`].
-fn is_generated_name(name: &str) -> bool {
-    let is_like = |(found, wanted): (char, char)| match wanted {
-        '0' => found.is_ascii_digit(),
-        _ => found == wanted,
-    };
-    let pattern = format!("hearth-0000-00-00T000000Z.{EXTENSION}");
-    name.len() == pattern.len() && name.chars().zip(pattern.chars()).all(is_like)
 }
 
 #[cfg(test)]
@@ -211,31 +177,5 @@ mod tests {
         target.write_all(b"x").unwrap();
         assert_eq!(target.finish().unwrap(), None);
         assert!(!fs::metadata("/dev/null").unwrap().is_file());
-    }
-
-    #[test]
-    fn a_backup_from_the_future_displaces_no_other() {
-        let dir = tempfile::tempdir().unwrap();
-        let all = [1, 2, 3, 900].map(|day| file_name(Timestamp(day * 86_400_000)));
-        for name in &all {
-            fs::write(dir.path().join(name), "").unwrap();
-        }
-        for count in [2, 1] {
-            keep_newest(&dir.path().join(&all[2]), count).unwrap();
-            assert_eq!(names(dir.path()), all[3 - count..]);
-        }
-    }
-
-    #[test]
-    fn only_old_backups_with_generated_names_are_deleted() {
-        let dir = tempfile::tempdir().unwrap();
-        let others = ["hearth-by-hand.backup", "notes"];
-        let own = |day: i64| file_name(Timestamp(day * 86_400_000));
-        for name in others.map(str::to_owned).into_iter().chain((1..6).map(own)) {
-            fs::write(dir.path().join(name), "").unwrap();
-        }
-        keep_newest(&dir.path().join(own(5)), 2).unwrap();
-        let left = [own(4), own(5), others[0].into(), others[1].into()];
-        assert_eq!(names(dir.path()), left);
     }
 }
