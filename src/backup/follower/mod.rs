@@ -78,6 +78,8 @@ pub struct Follower {
     cluster: Arc<dyn Cluster>,
     writer: ArchiveWriter,
     keep: Option<Duration>,
+    /// The clusters that the followed one was restored or recovered from.
+    predecessors: Vec<Uuid>,
     status: Status,
     /// `None` until the target and the cluster have been compared.
     cursor: Option<Cursor>,
@@ -108,6 +110,7 @@ impl Follower {
             cluster,
             writer: ArchiveWriter { target, recipients },
             keep,
+            predecessors: Vec::new(),
             cursor: None,
             bases: BaseBackups::default(),
             checks: Checks::default(),
@@ -196,7 +199,7 @@ impl Follower {
         self.collect_base();
 
         if let Some(expired) = self.expiry.result() {
-            self.status.record(Activity::Expiry, &expired);
+            self.status.record_expiry(&expired);
             if expired.is_err() {
                 self.checks.list_soon();
             }
@@ -206,15 +209,18 @@ impl Follower {
     /// Deletes what has expired in this listing. `now` is the cluster's time.
     fn start_expiry(&mut self, catalog: Arc<Catalog>, followed: History, now: Timestamp) {
         // A wrong clock on one side must not expire everything.
-        let cutoff = self
-            .keep
-            .map(|keep| now.min(Timestamp::now()).earlier(keep));
+        let now = now.min(Timestamp::now());
+        let cutoff = self.keep.map(|keep| now.earlier(keep));
+        let clusters = expiry::expirable_clusters(&catalog, followed, &self.predecessors, now);
         let cluster = Arc::clone(&self.cluster);
         let target = self.writer.target.clone();
 
+        if cutoff.is_some() {
+            self.status.await_first_expiry();
+        }
         self.expiry.start("expiry", move || {
-            let expired =
-                cutoff.map(|cutoff| expiry::expired_files(&catalog, followed.cluster, cutoff));
+            let expired = cutoff
+                .map(|cutoff| expiry::expired_files(&catalog, followed.cluster, &clusters, cutoff));
             expiry::delete(&target, &expired.unwrap_or_default(), &*cluster)
         });
     }

@@ -54,6 +54,7 @@ impl Follower {
         let history = timeline.map_or(History::first(end.cluster), |timeline| timeline.history);
 
         // Before the first write, because the target may be full.
+        self.predecessors.clone_from(&end.predecessors);
         self.start_expiry(Arc::clone(&catalog), history, end.time);
         self.checks.restart(None);
         self.status.clear(Activity::Listing);

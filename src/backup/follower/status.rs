@@ -3,13 +3,16 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use hearth_service::backup::followers::{MAX_ERROR_CHARS, REPORT_INTERVAL};
 use hearth_state::nodes::FollowerReport;
 use uuid::Uuid;
 
 use super::Cluster;
+
+/// How long the first report waits for the first expiry. A long one must not make the follower look dead.
+const FIRST_EXPIRY_WAIT: Duration = Duration::from_secs(30);
 
 /// Each fails and recovers by itself. The cluster is told the error of the first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -58,6 +61,8 @@ pub(super) struct Status {
     archived: Option<u64>,
     errors: BTreeMap<Activity, String>,
     report_due: Instant,
+    /// No report without an error is sent before this time. `None` until the first expiry begins.
+    held_until: Option<Instant>,
 }
 
 impl Status {
@@ -69,6 +74,7 @@ impl Status {
             archived: None,
             errors: BTreeMap::new(),
             report_due: Instant::now(),
+            held_until: None,
         }
     }
 
@@ -91,6 +97,18 @@ impl Status {
 
     pub(super) fn make_due(&mut self) {
         self.report_due = Instant::now();
+    }
+
+    /// A follower that has just started does not know yet whether deletions still fail. A report without that error would
+    /// end the cluster's finding.
+    pub(super) fn await_first_expiry(&mut self) {
+        self.held_until
+            .get_or_insert(Instant::now() + FIRST_EXPIRY_WAIT);
+    }
+
+    pub(super) fn record_expiry(&mut self, result: &Result<(), impl Display>) {
+        self.held_until = Some(Instant::now());
+        self.record(Activity::Expiry, result);
     }
 
     pub(super) fn is_failing(&self, activity: Activity) -> bool {
@@ -139,6 +157,10 @@ impl Status {
         };
 
         let error = self.errors.range(..Activity::Report).next();
+        if error.is_none() && self.held_until.is_some_and(|time| Instant::now() < time) {
+            return;
+        }
+
         let report = FollowerReport {
             id,
             target: self.label.clone(),

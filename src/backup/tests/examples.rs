@@ -124,6 +124,52 @@ fn expiry_keeps_the_last_days_and_always_the_last_chain() {
 }
 
 #[test]
+fn only_the_chains_of_clusters_that_were_replaced_expire() {
+    let (mut site, _) = followed();
+    site.keep = Some(DAY);
+    let [first, second, third] = [1, 2, 3].map(Uuid::from_u128);
+
+    // The third cluster knows nothing of the first.
+    for id in [second, third] {
+        let index = site.cluster.lock().state.index;
+        site.cluster.lock().rewind(index, id);
+        site.follower().catch_up();
+    }
+
+    let unrelated = Site::new(NEWEST);
+    let unrelated_id = Uuid::from_u128(4).to_string();
+    unrelated.cluster.lock().id = Uuid::from_u128(4);
+    unrelated.follower().catch_up();
+    let folder = |site: &Site| site.dir.path().join(&unrelated_id);
+    fs::rename(folder(&unrelated), folder(&site)).unwrap();
+    let foreign = site.files(&unrelated_id);
+
+    (0..3).for_each(|_| next_day(&site));
+    site.follower().catch_up();
+    assert_eq!(site.files(&unrelated_id), foreign);
+    for replaced in [first, second] {
+        assert_eq!(site.files(&format!("{replaced}/")).len(), 0);
+    }
+}
+
+#[test]
+fn a_drill_expires_nothing_of_the_cluster_that_it_was_restored_from() {
+    let (mut site, mut follower) = followed();
+    for _ in 0..3 {
+        next_day(&site);
+        site.cluster.lock().upload();
+        follower.catch_up();
+    }
+    let files = site.files("");
+
+    let index = site.cluster.lock().state.index;
+    site.cluster.lock().rewind(index, Uuid::from_u128(2));
+    site.keep = Some(DAY);
+    site.follower().catch_up();
+    assert!(files.iter().all(|file| file.exists()));
+}
+
+#[test]
 fn an_index_that_two_clusters_have_used_needs_a_choice() {
     let (site, mut follower) = followed();
     let shared = site.cluster.lock().state.index;

@@ -262,7 +262,7 @@ fn a_failed_expiry_is_reported_until_one_succeeds() {
     let (mut site, _) = with_two_bases();
     next_day(&site);
     site.keep = Some(DAY / 2);
-    site.faults.lock().refuses_deletions = true;
+    site.faults.lock().undeletable = Some("");
 
     let mut follower = site.follower();
     follower.catch_up();
@@ -272,9 +272,40 @@ fn a_failed_expiry_is_reported_until_one_succeeds() {
             .contains("cannot delete expired files")
     );
 
-    site.faults.lock().refuses_deletions = false;
+    // One report without the error would end the cluster's finding.
+    let mut follower = site.follower();
+    for _ in 0..3 {
+        follower.step_with_upkeep();
+        assert!(site.error().is_some());
+    }
+
+    site.faults.lock().undeletable = None;
     follower.catch_up();
     assert_eq!(site.error(), None);
+}
+
+#[test]
+fn a_base_that_cannot_be_deleted_is_still_reported_when_its_log_is_gone() {
+    let (mut site, _) = followed();
+    for id in [2, 3].map(Uuid::from_u128) {
+        let index = site.cluster.lock().state.index;
+        site.cluster.lock().rewind(index, id);
+        site.follower().catch_up();
+    }
+    site.keep = Some(DAY);
+    site.faults.lock().undeletable = Some("0001/base/");
+    (0..3).for_each(|_| next_day(&site));
+
+    let mut follower = site.follower();
+    for _ in 0..2 {
+        follower.catch_up();
+        assert_eq!(site.files("0001/log/").len(), 0);
+        assert!(
+            site.error()
+                .unwrap()
+                .contains("cannot delete expired files")
+        );
+    }
 }
 
 #[test]

@@ -14,7 +14,8 @@ pub(super) struct Faults {
     pub changes_left: Option<u64>,
     /// For each of the next uploads, from the lowest bit on: whether it succeeds without storing anything.
     pub false_successes: u8,
-    pub refuses_deletions: bool,
+    /// It refuses to delete the files whose keys contain this text.
+    pub undeletable: Option<&'static str>,
     pub requests: u64,
     /// The keys of the files, in the order of their creation.
     pub created: Vec<String>,
@@ -80,7 +81,7 @@ impl Storage for Unreliable {
         let mut faults = self.faults.lock();
         faults.count_change()?;
 
-        match faults.refuses_deletions {
+        match faults.undeletable.is_some_and(|text| key.contains(text)) {
             true => Err(io::ErrorKind::PermissionDenied.into()),
             false => self.target.storage.delete(key),
         }
