@@ -1,11 +1,11 @@
 """One S3 bucket in memory, for the faults and the rules that SeaweedFS does not have. It checks no signature.
 
-It is as strict as the strictest providers: an upload needs a right checksum, as with Object Lock, and equal parts, as with R2. Its
-listings have the XML namespace of Google Cloud Storage.
+It is as strict as the strictest providers: an upload needs a right checksum, as with Object Lock. That must be CRC64NVME, and its parts
+must be equal, as with R2. Its listings have the XML namespace of Google Cloud Storage.
 """
 
 import base64
-import hashlib
+import functools
 import http.server
 import re
 import threading
@@ -16,6 +16,34 @@ from collections.abc import Callable
 NAMESPACE = "http://doc.s3.amazonaws.com/2006-03-01"
 
 Response = tuple[int, bytes, dict[str, str]]
+
+CRC_POLYNOMIAL, CRC_MASK = 0x1_AD93_D235_94C9_3659, 2**64 - 1
+REFLECTED = bytes(int(f"{byte:08b}"[::-1], 2) for byte in range(256))
+
+
+def crc_remainder(number: int) -> int:
+    """Divides a polynomial over GF(2). It folds the upper half onto the lower, because a loop over 8 MiB would take seconds."""
+    while number.bit_length() > 256:
+        half = 1 << ((number.bit_length() - 66).bit_length() - 1)
+        upper, number, factor = number >> half, number & ((1 << half) - 1), crc_power(half)
+        for bit in range(64):
+            if factor >> bit & 1:
+                number ^= upper << bit
+
+    while number > CRC_MASK:
+        number ^= CRC_POLYNOMIAL << (number.bit_length() - 65)
+    return number
+
+
+@functools.cache
+def crc_power(exponent: int) -> int:
+    """The remainder of x to a power of two. Squaring puts a zero between the bits."""
+    return 2 if exponent == 1 else crc_remainder(int("0".join(f"{crc_power(exponent // 2):b}"), 2))
+
+
+def crc64nvme(data: bytes) -> bytes:
+    message = (int.from_bytes(data.translate(REFLECTED)) << 64) ^ (CRC_MASK << 8 * len(data))
+    return (crc_remainder(message) ^ CRC_MASK).to_bytes(8, "little").translate(REFLECTED)
 
 
 def document(name: str, content: str, status: int = 200) -> Response:
@@ -77,7 +105,7 @@ class MockS3(http.server.ThreadingHTTPServer):
         return 206, content[first:], {"Content-Range": f"bytes {first}-{len(content) - 1}/{len(content)}"}
 
     def upload(self, key: str, query: dict[str, str], checksum: str | None, body: bytes) -> Response:
-        if checksum != base64.b64encode(hashlib.sha256(body).digest()).decode():
+        if checksum != base64.b64encode(crc64nvme(body)).decode():
             return error(400, "BadDigest")
 
         if "partNumber" in query:
@@ -109,7 +137,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             case "GET":
                 return self.server.download(key, self.headers["Range"])
             case "PUT":
-                return self.server.upload(key, query, self.headers["x-amz-checksum-sha256"], body)
+                return self.server.upload(key, query, self.headers["x-amz-checksum-crc64nvme"], body)
             case "POST":
                 return self.server.multipart(key, query)
 

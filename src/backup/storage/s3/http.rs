@@ -18,10 +18,11 @@ use object_store::client::{
     HttpResponseBody, HttpService,
 };
 use object_store::{ClientConfigKey, ClientOptions};
-use ureq::http::{Method, Request, Uri};
+use ureq::http::{Method, Request, Response, Uri};
 use ureq::tls::{RootCerts, TlsConfig};
-use ureq::{Agent, BodyReader, Proxy, Timeout};
+use ureq::{Agent, AsSendBody, Body, BodyReader, Proxy, Timeout};
 
+use super::proxy::Proxies;
 use super::settings::Settings;
 use crate::storage::PARALLEL_REQUESTS;
 
@@ -42,10 +43,11 @@ const ERROR_CHARS_MAX: usize = 200;
 #[derive(Debug)]
 pub(super) struct Connector {
     tls: TlsConfig,
+    proxies: Proxies,
 }
 
 impl Connector {
-    pub(super) fn new(settings: &Settings) -> Result<Self, String> {
+    pub(super) fn new(settings: &Settings, proxies: Proxies) -> Result<Self, String> {
         let is_plain = settings
             .endpoint()
             .is_some_and(|url| url.starts_with("http://"));
@@ -54,7 +56,7 @@ impl Connector {
             Err(_) if is_plain => trust::with_roots(RootCerts::new_with_certs(&[])),
             tls => tls?,
         };
-        Ok(Self { tls })
+        Ok(Self { tls, proxies })
     }
 }
 
@@ -62,6 +64,7 @@ impl HttpConnector for Connector {
     fn connect(&self, options: &ClientOptions) -> object_store::Result<HttpClient> {
         let mut config = Agent::config_builder()
             .http_status_as_error(false)
+            .proxy(None)
             .max_redirects(0)
             .max_idle_connections(PARALLEL_REQUESTS)
             .max_idle_connections_per_host(PARALLEL_REQUESTS)
@@ -74,14 +77,15 @@ impl HttpConnector for Connector {
 
         // The library allows plain HTTP only for the services that give credentials to this machine. A proxy would get its own.
         let allows_http = options.get_config_value(&ClientConfigKey::AllowHttp);
+        let mut proxies = self.proxies.clone();
         if allows_http.as_deref() == Some("true") {
-            config = config
-                .proxy(None::<Proxy>)
-                .timeout_connect(Some(METADATA_CONNECT_TIMEOUT));
+            proxies = Proxies::default();
+            config = config.timeout_connect(Some(METADATA_CONNECT_TIMEOUT));
         }
 
         Ok(HttpClient::new(Client {
             agent: config.build().into(),
+            proxies,
             contact: Mutex::new(Contact::Never),
         }))
     }
@@ -90,6 +94,7 @@ impl HttpConnector for Connector {
 #[derive(Debug)]
 struct Client {
     agent: Agent,
+    proxies: Proxies,
     contact: Mutex<Contact>,
 }
 
@@ -104,15 +109,18 @@ enum Contact {
 impl HttpService for Client {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
         let (head, body) = request.into_parts();
-        let server = server_of(&head.uri);
+        let proxy = self.proxies.for_url(&head.uri).map_err(|reason| {
+            HttpError::new(HttpErrorKind::InvalidRequest, io::Error::other(reason))
+        })?;
+        let server = server_of(&head.uri, proxy.as_ref());
         let is_download = head.method == Method::GET && head.uri.query().is_none();
 
         let sent = match head.method {
             Method::PUT | Method::POST => {
                 let body = body.collect().await?.to_bytes();
-                self.agent.run(Request::from_parts(head, &body[..]))
+                self.send(Request::from_parts(head, &body[..]), proxy)
             }
-            _ => self.agent.run(Request::from_parts(head, ())),
+            _ => self.send(Request::from_parts(head, ()), proxy),
         };
         let (head, body) = sent
             .map_err(|error| self.classify(&server, &error))?
@@ -137,14 +145,25 @@ impl HttpService for Client {
 }
 
 impl Client {
+    fn send(
+        &self,
+        request: Request<impl AsSendBody>,
+        proxy: Option<Proxy>,
+    ) -> Result<Response<Body>, ureq::Error> {
+        let request = self.agent.configure_request(request).proxy(proxy).build();
+        self.agent.run(request)
+    }
+
     /// The kind decides whether the library retries. A server that has never been reached is more likely misconfigured than
     /// busy, so that is reported at once.
     fn classify(&self, server: &str, error: &ureq::Error) -> HttpError {
         use io::ErrorKind::{ConnectionRefused, HostUnreachable, InvalidData, NetworkUnreachable};
-        use ureq::Error::{BadUri, ConnectionFailed, HostNotFound, Http, Io, Rustls, Tls};
+        use ureq::Error::{
+            BadUri, ConnectProxyFailed, ConnectionFailed, HostNotFound, Http, Io, Rustls, Tls,
+        };
 
         let is_unreachable = match error {
-            HostNotFound | ConnectionFailed | Rustls(_) | Tls(_) => true,
+            HostNotFound | ConnectionFailed | ConnectProxyFailed(_) | Rustls(_) | Tls(_) => true,
             ureq::Error::Timeout(phase) => matches!(phase, Timeout::Resolve | Timeout::Connect),
             Io(error) => matches!(
                 error.kind(),
@@ -177,8 +196,20 @@ impl Client {
     }
 }
 
-/// Tells the bucket's server from one that gives credentials. The rest of a URL can have secrets.
-fn server_of(url: &Uri) -> String {
+/// Tells the bucket's server from one that gives credentials, and names the proxy, whose refusal would pass for the server's.
+fn server_of(url: &Uri, proxy: Option<&Proxy>) -> String {
+    match proxy {
+        Some(proxy) => format!(
+            "{} through the proxy {}",
+            origin_of(url),
+            origin_of(proxy.uri())
+        ),
+        None => origin_of(url),
+    }
+}
+
+/// The rest of a URL can have secrets.
+fn origin_of(url: &Uri) -> String {
     let scheme = url.scheme_str().unwrap_or_default();
     let authority = url.authority().map_or("", |authority| authority.as_str());
     format!(

@@ -2,10 +2,12 @@
 //!
 //! ```text
 //! settings   reads the `AWS_*` variables
+//! proxy      chooses the proxy of a request, from `HTTPS_PROXY` and the like
 //! http       sends the library's requests with Hearth's HTTP client
 //! ```
 
 mod http;
+mod proxy;
 mod settings;
 #[cfg(test)]
 mod tests;
@@ -13,7 +15,7 @@ mod tests;
 use std::error::Error;
 use std::io::{self, Read, Write};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use bytes::{Buf, Bytes};
 use futures_util::TryStreamExt;
@@ -26,6 +28,7 @@ use tokio::runtime::{Builder, Runtime};
 use uuid::Uuid;
 
 use self::http::Connector;
+use self::proxy::Proxies;
 use self::settings::Settings;
 use super::{Listed, Storage, Upload};
 
@@ -44,13 +47,17 @@ pub(super) struct S3 {
     address: String,
     /// The size of the largest object that was listed or sent.
     largest: AtomicU64,
+    /// Whether the credentials have to come from an instance role, which has not supplied any yet.
+    awaits_role: AtomicBool,
 }
 
 impl S3 {
     /// `location` is `bucket` or `bucket/prefix`.
     pub(super) fn from_environment(location: &str) -> Result<Self, String> {
-        let settings = Settings::new(&|name| std::env::var(name).ok());
-        Self::new(location, &settings, Connector::new(&settings)?)
+        let variable = |name: &str| std::env::var(name).ok();
+        let settings = Settings::new(&variable);
+        let connector = Connector::new(&settings, Proxies::new(&variable))?;
+        Self::new(location, &settings, connector)
     }
 
     fn new(
@@ -69,18 +76,13 @@ impl S3 {
             .build()
             .map_err(|error| error.to_string())?;
 
-        // The last resort, so its failure more likely means that the operator has forgotten the key.
-        if settings.uses_instance_role() {
-            let credential = runtime.block_on(store.credentials().get_credential());
-            credential.map_err(|error| settings::without_role(&describe(&error)))?;
-        }
-
         Ok(Self {
             store,
             runtime: Arc::new(runtime),
             address: format!("{} {bucket}/{prefix}", settings.endpoint().unwrap_or("")),
             prefix,
             largest: AtomicU64::new(0),
+            awaits_role: AtomicBool::new(settings.uses_instance_role()),
         })
     }
 
@@ -89,7 +91,22 @@ impl S3 {
     }
 
     fn run<T>(&self, request: impl Future<Output = object_store::Result<T>>) -> io::Result<T> {
+        self.check_role()?;
         self.runtime.block_on(request).map_err(to_io_error)
+    }
+
+    /// The instance role is the last resort, so its failure may mean that the operator has forgotten the key. It may also
+    /// pass, so it fails a request, which a follower repeats, and not the opening of the target.
+    fn check_role(&self) -> io::Result<()> {
+        if self.awaits_role.load(Ordering::Relaxed) {
+            let credential = self
+                .runtime
+                .block_on(self.store.credentials().get_credential());
+            credential
+                .map_err(|error| io::Error::other(settings::without_role(&describe(&error))))?;
+            self.awaits_role.store(false, Ordering::Relaxed);
+        }
+        Ok(())
     }
 
     fn visit(&self, object: &ObjectMeta, visit: &mut dyn FnMut(Listed)) {

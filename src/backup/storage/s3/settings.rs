@@ -138,9 +138,9 @@ impl Settings {
             builder = builder.with_metadata_endpoint(url.trim_end_matches('/'));
         }
 
-        // A bucket with Object Lock requires one, and some other providers refuse it.
+        // A bucket with Object Lock requires a checksum, and some providers refuse any. R2 refuses SHA-256 for a part.
         if !self.is(CHECKSUMS, "when_required") {
-            builder = builder.with_checksum_algorithm(Checksum::SHA256);
+            builder = builder.with_checksum_algorithm(Checksum::CRC64NVME);
         }
 
         // Other servers rarely have a host name for each bucket, and Amazon's certificate covers no name with a dot.

@@ -65,6 +65,7 @@ impl HttpService for Redirect<HttpClient> {
 }
 
 fn serve(listener: &TcpListener) {
+    let mut has_started = false;
     for stream in listener.incoming() {
         let stream = stream.unwrap();
         let lines = BufReader::new(&stream).lines().map(Result::unwrap);
@@ -72,7 +73,9 @@ fn serve(listener: &TcpListener) {
 
         let (status, body) = match head[0].split(' ').nth(1).unwrap() {
             path if path.contains("AssumeRoleWithWebIdentity") => (200, ROLE_XML),
-            "/latest/api/token" => (200, "metadata-token"),
+            "/starting/latest/api/token" if !std::mem::replace(&mut has_started, true) => (404, ""),
+            "/starting/latest/meta-data/iam/security-credentials/" => (200, "credentials"),
+            "/latest/api/token" | "/starting/latest/api/token" => (200, "metadata-token"),
             "/latest/meta-data/iam/security-credentials/" => (200, "credentials"),
             path if path.ends_with("/credentials") => (200, ROLE_JSON),
             path if path.ends_with("/denied") => (403, DENIAL),
@@ -89,14 +92,11 @@ fn open(location: &str, variables: &[(&str, &str)]) -> (Result<S3, String>, Requ
     let mock = listener.local_addr().unwrap();
     thread::spawn(move || serve(&listener));
 
-    let settings_of = |variables: &[(&str, &str)]| {
-        let find = |name: &str| variables.iter().find(|(own, _)| *own == name);
-        Settings::new(&|name| find(name).map(|(_, value)| (*value).to_owned()))
-    };
+    let settings_of = |variables: Variables| Settings::new(&lookup(variables));
     let plain = settings_of(&[("AWS_ENDPOINT_URL", "http://localhost")]);
     let requests = Requests::default();
     let redirect = Redirect {
-        inner: Connector::new(&plain).unwrap(),
+        inner: Connector::new(&plain, Proxies::default()).unwrap(),
         mock,
         requests: Arc::clone(&requests),
     };
@@ -161,6 +161,101 @@ fn each_source_of_credentials_signs_the_requests() {
             "{signed}"
         );
     }
+}
+
+#[test]
+fn a_failure_of_the_instance_role_fails_one_request_and_not_the_target() {
+    let metadata = (
+        "AWS_EC2_METADATA_SERVICE_ENDPOINT",
+        "http://metadata.test/starting",
+    );
+    let s3 = open("bucket", &[metadata]).0.unwrap();
+
+    let error = s3.delete("key").unwrap_err().to_string();
+    assert!(
+        error.contains("an instance role is not available"),
+        "{error}"
+    );
+    s3.delete("key").unwrap();
+}
+
+fn lookup(variables: Variables) -> impl Fn(&str) -> Option<String> {
+    move |name| {
+        let found = variables.iter().find(|(own, _)| *own == name);
+        found.map(|(_, value)| (*value).to_owned())
+    }
+}
+
+#[test]
+fn the_scheme_and_the_exceptions_choose_the_proxy() {
+    let proxy = |variables: Variables, url: &str| {
+        let chosen = Proxies::new(&lookup(variables)).for_url(&url.parse().unwrap());
+        chosen.map(|proxy| proxy.map_or(String::new(), |proxy| proxy.host().to_owned()))
+    };
+
+    let variables = [
+        ("HTTPS_PROXY", ""),
+        ("https_proxy", "secure:3128"),
+        ("ALL_PROXY", "http://all"),
+    ];
+    assert_eq!(proxy(&variables, "https://s3.test").unwrap(), "secure");
+    assert_eq!(proxy(&variables, "http://s3.test").unwrap(), "all");
+    assert_eq!(proxy(&variables[..2], "http://s3.test").unwrap(), "");
+
+    for (exceptions, host, expected) in [
+        ("a.test, 10.0.0.0/8", "10.1.2.3:9000", ""),
+        ("10.0.0.0/8", "11.1.2.3", "all"),
+        ("fd00::/8", "[fd00::1]", ""),
+        ("::1", "[::1]:9000", ""),
+        ("S3.test", "bucket.s3.test", ""),
+        (".s3.test", "bucket.s3.test", ""),
+        ("s3.test,", "nos3.test", "all"),
+        ("*", "s3.test", ""),
+    ] {
+        let variables = [variables[2], ("no_proxy", exceptions)];
+        assert_eq!(
+            proxy(&variables, &format!("https://{host}")).unwrap(),
+            expected,
+            "{exceptions}"
+        );
+    }
+
+    let error = proxy(
+        &[("ALL_PROXY", "socks5://me:secret@all")],
+        "https://s3.test",
+    )
+    .unwrap_err();
+    assert!(
+        error.contains("ALL_PROXY") && !error.contains("secret"),
+        "{error}"
+    );
+}
+
+#[test]
+fn a_refusal_names_the_proxy_without_its_password() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let mock = listener.local_addr().unwrap();
+    thread::spawn(move || serve(&listener));
+
+    let proxy = format!("http://me:password@{mock}");
+    let variables = [
+        KEY[0],
+        KEY[1],
+        ("AWS_ENDPOINT_URL", "http://s3.test"),
+        ("HTTP_PROXY", &proxy),
+    ];
+    let variable = lookup(&variables);
+    let settings = Settings::new(&variable);
+    let connector = Connector::new(&settings, Proxies::new(&variable)).unwrap();
+
+    let s3 = S3::new("bucket", &settings, connector).unwrap();
+    let error = s3.open("denied").err().unwrap().to_string();
+    assert!(
+        error.contains(&format!(
+            "(from http://s3.test through the proxy http://{mock})"
+        )),
+        "{error}"
+    );
 }
 
 #[test]
@@ -294,7 +389,7 @@ fn an_upload_has_a_checksum_unless_that_is_turned_off() {
         ("AWS_REQUEST_CHECKSUM_CALCULATION", "WHEN_REQUIRED"),
     ];
 
-    assert!(upload("bucket", &KEY)[0].contains("x-amz-checksum-sha256"));
+    assert!(upload("bucket", &KEY)[0].contains("x-amz-checksum-crc64nvme"));
     assert!(!upload("bucket", &off)[0].contains("x-amz-checksum"));
 }
 
