@@ -94,7 +94,7 @@ fn upload_form(call: &Call) -> Markup {
             (call.hidden_fields("upload"))
             label for="security" { "Openfire’s conf/security.xml" }
             input id="security" name="security" type="file" accept=".xml";
-            p.hint { "Newer installations need it to decrypt passwords. Without it, accounts keep their existing SCRAM credentials." }
+            p.hint { "It is needed for encrypted properties and, in newer installations, for passwords. Without it, accounts keep their existing SCRAM credentials." }
             label.tick { input type="checkbox" name="access" checked[call.form.has("access")]; "Keep Openfire’s API secret for existing API clients" }
             label.tick { input type="checkbox" name="now" checked[call.form.has("now")]; "Import immediately, unless a decision is needed first" }
             @if call.state.nodes.len() > 1 {
