@@ -282,6 +282,8 @@ impl AuthManager {
         attempt: &mut Attempt<'_>,
         password: Secret,
     ) -> Result<Verdict, ServiceError> {
+        attempt.note_password(password.expose());
+
         // An invalid name is checked against a decoy like any other unknown name.
         let name = attempt.username().cloned();
         let check = self.check_password(state, name.as_deref().unwrap_or_default(), password);

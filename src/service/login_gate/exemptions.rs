@@ -1,5 +1,5 @@
-//! Exempts a network from the throttle for a credential that it has recently logged in with, so that a failing client
-//! does not lock out a working one.
+//! Exempts a network from the shared counters for a credential that it has recently logged in with, so that a failing
+//! client does not lock out a working one. Only its own wrong guesses at that credential then count.
 //!
 //! A login counts on this node at once, and a worker then replicates it. Before format 7, and while there is no quorum,
 //! it stays in this node's memory.

@@ -5,13 +5,15 @@
 //! depend on them. Generated keys and tokens cannot be guessed, and are checked without the gate.
 //!
 //! ```text
-//! throttle     counts failures and attempts in progress, by client network and by name
-//! exemptions   the networks that have recently used a credential
-//! failures     writes failed logins to the log and the audit log
+//! throttle         counts failures and attempts in progress, by client network and by name
+//! exemptions       the networks that have recently used a credential, and have a budget of their own for it
+//! failures         writes failed logins to the log and the audit log
+//! room_passwords   a separate throttle for the passwords of rooms
 //! ```
 
 mod exemptions;
 mod failures;
+mod room_passwords;
 mod throttle;
 
 use std::net::{IpAddr, Ipv6Addr};
@@ -28,6 +30,7 @@ use self::exemptions::{Exemptions, Standing};
 pub use self::failures::SECRET_HOLDER;
 pub(crate) use self::failures::is_failed_login;
 use self::failures::{Failure, FailureLog};
+pub(crate) use self::room_passwords::RoomPasswordGate;
 use self::throttle::{Keys, Rule, Slot, Throttle};
 use crate::{Backend, Caller, ServiceError};
 
@@ -148,48 +151,56 @@ impl LoginGate {
         state: &State,
         request: LoginRequest<'a>,
     ) -> Result<Attempt<'a>, Throttled> {
-        let standing = self.exemptions.standing(state, &request);
-        let slot = match standing {
-            Standing::Exempt => None,
-            // Boxed, because most requests come from exempt networks.
-            Standing::Undecided | Standing::Unknown => Box::pin(self.reserve(&request)).await?,
+        let budget = self.budget(state, &request);
+        let (budget, slot) = match self.throttle.reserve(budget.keys, budget.rule) {
+            Ok(Some(slot)) => (budget, slot),
+            // Boxed, because most requests do not need it.
+            _ => Box::pin(self.wait_for_slot(&request)).await?,
         };
 
-        Ok(Attempt {
-            gate: self,
-            request,
-            has_mismatch: false,
-            slot,
-        })
+        let mut attempt = Attempt::new(self, request);
+        attempt.own_budget = budget.is_own.then_some(budget.keys);
+        attempt.slot = Some(slot);
+        Ok(attempt)
     }
 
-    /// `None` if the network has become exempt meanwhile.
-    async fn reserve(&self, request: &LoginRequest<'_>) -> Result<Option<Slot<'_>>, Throttled> {
+    async fn wait_for_slot(
+        &self,
+        request: &LoginRequest<'_>,
+    ) -> Result<(Budget, Slot<'_>), Throttled> {
         loop {
             let released = self.throttle.released();
 
             // The caller's state may be older than one that has lifted the throttle.
-            let state = self.backend.local();
-            let Some(rule) = self.rule(&state, request) else {
-                return Ok(None);
-            };
-
-            let reserved = self.throttle.reserve(self.keys(&state, request), rule);
+            let budget = self.budget(&self.backend.local(), request);
+            let reserved = self.throttle.reserve(budget.keys, budget.rule);
             if let Some(slot) = reserved.inspect_err(|_| Bound::Logins.hit())? {
-                return Ok(Some(slot));
+                return Ok((budget, slot));
             }
 
-            drop(state);
             released.await;
         }
     }
 
-    /// `None` if the client's network is exempt.
-    fn rule(&self, state: &State, request: &LoginRequest<'_>) -> Option<Rule> {
+    fn budget(&self, state: &State, request: &LoginRequest<'_>) -> Budget {
+        let keys = self.keys(state, request);
+        let shared = |rule| Budget {
+            keys,
+            rule,
+            is_own: false,
+        };
+
         match self.exemptions.standing(state, request) {
-            Standing::Exempt => None,
-            Standing::Undecided => Some(Rule::DistinctGuesses),
-            Standing::Unknown => Some(Rule::AllFailures),
+            Standing::Unknown => shared(Rule::AllFailures),
+            Standing::Undecided => shared(Rule::DistinctGuesses),
+            Standing::Exempt => Budget {
+                keys: Keys {
+                    source: self.throttle.digest((keys.source, keys.name)),
+                    name: None,
+                },
+                rule: Rule::DistinctGuesses,
+                is_own: true,
+            },
         }
     }
 
@@ -200,11 +211,10 @@ impl LoginGate {
         let request = LoginRequest::new(claim, address.unwrap_or(Ipv6Addr::UNSPECIFIED.into()), "");
 
         let state = self.backend.local();
-        let rule = match address {
-            Some(_) => self.rule(&state, &request),
-            None => Some(Rule::AllFailures),
-        };
-        self.throttle.status(self.keys(&state, &request), rule)
+        let shared = self.keys(&state, &request);
+        let budget = address.map(|_| self.budget(&state, &request));
+        let (keys, rule) = budget.map_or((shared, Rule::AllFailures), |one| (one.keys, one.rule));
+        self.throttle.status(shared.name, keys, rule)
     }
 
     /// Audits that an account cannot log in although its credentials are right. That is no guess, so it is not counted.
@@ -220,13 +230,7 @@ impl LoginGate {
 
     /// Counts and audits the refusal of something that cannot be guessed, such as a token.
     pub async fn record_refusal(&self, request: LoginRequest<'_>, reason: Option<&str>) {
-        let attempt = Attempt {
-            gate: self,
-            request,
-            has_mismatch: false,
-            slot: None,
-        };
-        attempt.fail_because(reason).await;
+        Attempt::new(self, request).fail_because(reason).await;
     }
 
     /// Audits a request of a logged-in user as a failed login, without counting it.
@@ -258,16 +262,18 @@ impl LoginGate {
         };
 
         Keys {
-            network: request.network(),
+            source: throttle.digest(request.network()),
             name,
         }
     }
+}
 
-    fn count_failure(&self, request: &LoginRequest<'_>) -> throttle::Counted {
-        let keys = self.keys(&self.backend.local(), request);
-        let guess = request.api_credentials.map(|one| self.throttle.digest(one));
-        self.throttle.count_failure(keys, guess)
-    }
+/// The counters that decide whether a login is throttled.
+struct Budget {
+    keys: Keys,
+    rule: Rule,
+    /// Whether only this network's guesses at this credential count, because it has logged in with it.
+    is_own: bool,
 }
 
 /// The permission to compare the credentials of one login.
@@ -278,11 +284,31 @@ pub struct Attempt<'a> {
     gate: &'a LoginGate,
     request: LoginRequest<'a>,
     has_mismatch: bool,
-    /// Exempt networks need none. It is released after the failure is counted.
+    /// The digest of the password, if the client has sent it as it is.
+    password: Option<u64>,
+    /// See [`Budget::is_own`].
+    own_budget: Option<Keys>,
+    /// It is released after the failure is counted.
     slot: Option<Slot<'a>>,
 }
 
-impl Attempt<'_> {
+impl<'a> Attempt<'a> {
+    fn new(gate: &'a LoginGate, request: LoginRequest<'a>) -> Self {
+        Self {
+            gate,
+            request,
+            has_mismatch: false,
+            password: None,
+            own_budget: None,
+            slot: None,
+        }
+    }
+
+    /// Lets the throttle recognise a device that repeats an old password.
+    pub(crate) fn note_password(&mut self, password: &str) {
+        self.password = Some(self.gate.throttle.digest(password));
+    }
+
     pub(crate) fn address(&self) -> IpAddr {
         self.request.address
     }
@@ -342,8 +368,19 @@ impl Attempt<'_> {
         self.fail_because(None).await
     }
 
+    fn count_failure(&self) -> throttle::Counted {
+        let Self { gate, request, .. } = self;
+        let guess = request.api_credentials.map(|one| gate.throttle.digest(one));
+        if let Some(own) = self.own_budget {
+            gate.throttle.count_guess(own, guess.or(self.password));
+        }
+
+        let keys = gate.keys(&gate.backend.local(), request);
+        gate.throttle.count_failure(keys, guess)
+    }
+
     async fn fail_because(mut self, reason: Option<&str>) -> Option<Throttled> {
-        let counted = self.gate.count_failure(&self.request);
+        let counted = self.count_failure();
         self.has_mismatch = false;
         drop(self.slot.take());
 
@@ -365,7 +402,7 @@ impl Attempt<'_> {
 impl Drop for Attempt<'_> {
     fn drop(&mut self) {
         if self.has_mismatch {
-            self.gate.count_failure(&self.request);
+            self.count_failure();
         }
     }
 }

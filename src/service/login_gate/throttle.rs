@@ -1,10 +1,9 @@
 //! Counts this node's failed logins by client network and by name, in fixed time windows.
 //!
-//! Names and credentials are held only as digests, under a key that never leaves the process.
+//! Networks, names and credentials are held only as digests, under a key that never leaves the process.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, Hash, RandomState};
-use std::net::IpAddr;
 use std::time::Duration;
 
 use hearth_base::sync::Mutex;
@@ -21,20 +20,21 @@ const MAX_REMEMBERED_GUESSES: usize = 16;
 /// The counters of one login.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Keys {
-    pub(super) network: IpAddr,
+    /// Usually the client's network. It has the limit per address.
+    pub(super) source: u64,
     pub(super) name: Option<u64>,
 }
 
 impl Keys {
     fn iter(self) -> impl Iterator<Item = Key> {
         let name = self.name.map(Key::Name);
-        name.into_iter().chain([Key::Network(self.network)])
+        name.into_iter().chain([Key::Source(self.source)])
     }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Key {
-    Network(IpAddr),
+    Source(u64),
     Name(u64),
 }
 
@@ -42,7 +42,7 @@ enum Key {
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Rule {
     AllFailures,
-    /// Only those of API clients, and each wrong credential once.
+    /// Only those that were counted as guesses, and each wrong credential once.
     DistinctGuesses,
 }
 
@@ -67,11 +67,20 @@ impl Counter {
     fn add(&mut self, guess: Option<u64>) {
         self.failures = self.failures.saturating_add(1);
 
-        if let Some(guess) = guess.filter(|guess| !self.guesses.contains(guess)) {
-            self.distinct_guesses = self.distinct_guesses.saturating_add(1);
-            if self.guesses.len() < MAX_REMEMBERED_GUESSES {
-                self.guesses.push(guess);
-            }
+        if guess.is_some() {
+            self.add_guess(guess);
+        }
+    }
+
+    /// A guess without a digest, such as a SCRAM proof, cannot be recognised as a repetition.
+    fn add_guess(&mut self, guess: Option<u64>) {
+        if guess.is_some_and(|guess| self.guesses.contains(&guess)) {
+            return;
+        }
+
+        self.distinct_guesses = self.distinct_guesses.saturating_add(1);
+        if self.guesses.len() < MAX_REMEMBERED_GUESSES {
+            self.guesses.extend(guess);
         }
     }
 }
@@ -151,13 +160,11 @@ impl Throttle {
         }))
     }
 
-    /// What [`Self::reserve`] would find. An exempt client has no rule.
-    pub(super) fn status(&self, keys: Keys, rule: Option<Rule>) -> ThrottleStatus {
+    /// The failures of a name, and what [`Self::reserve`] would find.
+    pub(super) fn status(&self, name: Option<u64>, keys: Keys, rule: Rule) -> ThrottleStatus {
         let table = self.table.lock();
-        let counter = keys
-            .name
-            .and_then(|name| self.current(&table, Key::Name(name)));
-        let throttled = rule.and_then(|rule| self.throttled(&table, keys, rule));
+        let counter = name.and_then(|name| self.current(&table, Key::Name(name)));
+        let throttled = self.throttled(&table, keys, rule);
 
         ThrottleStatus {
             failures: counter.map_or(0, |counter| counter.failures),
@@ -188,6 +195,34 @@ impl Throttle {
         Counted {
             throttled,
             is_first_in_window,
+        }
+    }
+
+    /// Counts a wrong guess for [`Rule::DistinctGuesses`] only.
+    pub(super) fn count_guess(&self, keys: Keys, guess: Option<u64>) {
+        self.add_guess(&mut self.table.lock(), keys, guess);
+    }
+
+    /// For a comparison that has already been made, and so needs no [`Slot`]. `wrong` is the digest of a wrong guess.
+    pub(super) fn admit_guess(&self, keys: Keys, wrong: Option<u64>) -> Result<(), Throttled> {
+        let mut table = self.table.lock();
+        if let Some(throttled) = self.throttled(&table, keys, Rule::DistinctGuesses) {
+            return Err(throttled);
+        }
+
+        if wrong.is_some() {
+            self.add_guess(&mut table, keys, wrong);
+        }
+        Ok(())
+    }
+
+    fn add_guess(&self, table: &mut Table, keys: Keys, guess: Option<u64>) {
+        for key in keys.iter() {
+            if self.current(table, key).is_none() {
+                self.start_window(table, key);
+            }
+            let counter = table.counters.entry(key);
+            counter.and_modify(|one| one.add_guess(guess));
         }
     }
 
@@ -233,7 +268,7 @@ impl Throttle {
 
     fn limit(&self, key: Key) -> u32 {
         match key {
-            Key::Network(_) => self.per_network,
+            Key::Source(_) => self.per_network,
             Key::Name(_) => self.per_name,
         }
     }
@@ -274,8 +309,8 @@ mod tests {
     }
 
     fn keys(last: u8, name: Option<u64>) -> Keys {
-        let network = IpAddr::from([192, 0, 2, last]);
-        Keys { network, name }
+        let source = last.into();
+        Keys { source, name }
     }
 
     #[test]

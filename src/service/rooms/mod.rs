@@ -29,11 +29,13 @@ use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;
 use crate::backend::Request;
 use crate::conflicts::Retrier;
+use crate::login_gate::RoomPasswordGate;
 
 /// Changes MUC services, rooms, affiliations and occupants.
 pub struct RoomManager {
     backend: Arc<Backend>,
     retrier: Arc<Retrier>,
+    passwords: RoomPasswordGate,
 }
 
 /// The names of the fields that a request has omitted, and that its room has kept.
@@ -65,6 +67,7 @@ impl RoomManager {
         Arc::new(Self {
             backend: Arc::clone(backend),
             retrier: Arc::clone(retrier),
+            passwords: RoomPasswordGate::new(&backend.config.throttle),
         })
     }
 

@@ -88,14 +88,19 @@ impl RoomManager {
     /// the user is allowed to create rooms.
     ///
     /// # Errors
-    /// The room refuses, a presence update comes from a non-occupant, or the cluster is
-    /// unavailable.
+    /// The room refuses, a presence update comes from a non-occupant, the user has tried too many
+    /// passwords, or the cluster is unavailable.
     pub async fn enter_room(
         &self,
         address: Address,
         entrant: JoinRequest,
     ) -> Result<(), ServiceError> {
-        let enter = self.enter_command(&self.backend.local(), address, entrant)?;
+        let enter = {
+            let (state, own) = (self.backend.local(), self.backend.domain());
+            let admitted = self.passwords.admit(&state, own, &address, &entrant);
+            admitted.map_err(|_| ServiceError::Temporary("too many wrong passwords".into()))?;
+            self.enter_command(&state, address, entrant)?
+        };
         self.change_room(enter).await
     }
 

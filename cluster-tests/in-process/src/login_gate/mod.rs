@@ -14,7 +14,8 @@ use serde_json::{Value, json};
 use self::entry_points::Answer::{Accepted, Refused};
 use self::entry_points::*;
 use crate::harness::directory::{Directory, Entries};
-use crate::harness::{Checked, Clock, Json, TestNode};
+use crate::harness::user::MUC;
+use crate::harness::{Checked, Clock, Json, TestNode, User, presence};
 
 const PER_ADDRESS: usize = 3;
 /// What two addresses can reach.
@@ -61,12 +62,18 @@ fn check_entry_point(node: &TestNode, log_in: LogIn) {
     assert!(wrong.is_throttled());
     assert_eq!(log_in(stranger, "ann", PASSWORD), wrong);
 
-    // Now both the name and the address have reached their limits.
-    exhaust(log_in, home, "ann");
-    assert_ne!(log_in(home, "ann", "another"), Accepted);
+    // The address has reached its limit, but only its guesses at the credential that it has used count for that one.
+    exhaust(plain, home, "nobody");
     assert_eq!(log_in(home, "ann", PASSWORD), Accepted);
     node.run_worker("known-networks");
-    assert_eq!(log_in(home, "ann", PASSWORD), Accepted);
+    for number in 0..PER_ADDRESS {
+        assert_eq!(log_in(home, "ann", PASSWORD), Accepted);
+        assert_ne!(log_in(home, "ann", &format!("guess{number}")), Accepted);
+    }
+
+    let wrong = log_in(home, "ann", "another");
+    assert!(wrong.is_throttled());
+    assert_eq!(log_in(home, "ann", PASSWORD), wrong);
 
     let compared = thread::scope(|scope| {
         let guess = |_| scope.spawn(|| log_in(crowd, "bob", "guess"));
@@ -86,6 +93,7 @@ fn every_entry_point_for_accounts_passes_the_gate() {
         create_administrator(&node, "bob");
         check_entry_point(&node, log_in);
 
+        // The guesses from a known network count for the name too, which has now reached its limit.
         let [home, new] = [1, 9].map(|number| Visitor::new(&node, number));
         assert!(log_in(home, "bob", PASSWORD).is_throttled());
         assert!(api_secret(home, "", PASSWORD).is_throttled());
@@ -118,6 +126,53 @@ fn the_passwords_of_a_directory_pass_the_gate() {
     };
     let _directory = Directory::start(&node, entries);
     check_entry_point(&node, plain);
+}
+
+#[test]
+fn a_client_that_repeats_an_old_password_or_secret_does_not_lock_out_its_network() {
+    let node = start("");
+    create_administrator(&node, "ann");
+    let entry_points: [LogIn; 5] = [api_basic, console, plain, api_secret, user_service];
+
+    for (number, log_in) in (1..).zip(entry_points) {
+        let home = Visitor::new(&node, number);
+        node.openfire().delete("/lockouts/ann").ok();
+        assert_eq!(log_in(home, "ann", PASSWORD), Accepted);
+
+        for _ in 0..=PER_NAME {
+            assert_ne!(log_in(home, "ann", "outdated"), Accepted);
+        }
+        assert_eq!(log_in(home, "ann", PASSWORD), Accepted);
+    }
+}
+
+#[test]
+fn guesses_at_the_password_of_a_room_are_limited_and_block_nothing_else() {
+    let node = start("");
+    let create = |()| node.create_room_with("admin", json!({"password": "sesame"}));
+    let [room, other] = [(); 2].map(create);
+    let (eve, ann) = (node.online(), node.online());
+    let refusal = |user: &User, room: &str, password: &str| {
+        let to = format!("{room}/{}", user.name);
+        user.send(&format!(
+            "<presence to='{to}'><x xmlns='{MUC}'><password>{password}</password></x></presence>"
+        ));
+        let answer = user.expect(presence().from(&to));
+        answer.error().unwrap_or_default().to_owned()
+    };
+
+    for number in 0..PER_ADDRESS {
+        let guess = format!("guess{number}");
+        assert_eq!(refusal(&eve, &room, &guess), "not-authorized");
+        assert_eq!(refusal(&ann, &room, "outdated"), "not-authorized");
+    }
+    for password in ["another", "sesame"] {
+        assert_eq!(refusal(&eve, &room, password), "resource-constraint");
+    }
+
+    assert_eq!(refusal(&ann, &room, "sesame"), "");
+    assert_eq!(refusal(&eve, &other, "sesame"), "");
+    assert_eq!(plain(Visitor::new(&node, 1), &eve.name, PASSWORD), Accepted);
 }
 
 #[test]
@@ -173,7 +228,7 @@ fn a_secret_in_the_form_of_basic_credentials_is_exempt_too() {
     let home = Visitor::new(&node, 1);
     assert_eq!(api_secret(home, "", &secret), Accepted);
 
-    exhaust(api_secret, home, "");
+    exhaust(plain, home, "nobody");
     assert_eq!(api_secret(home, "", &secret), Accepted);
 }
 
