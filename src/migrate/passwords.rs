@@ -19,7 +19,6 @@ use sha2::{Digest, Sha256};
 
 use super::aes_modes::strip_padding;
 use super::problem::Result;
-use super::security::SecurityFile;
 
 /// The block size of Blowfish.
 pub(crate) const BLOCK_SIZE: usize = 8;
@@ -39,11 +38,10 @@ pub(crate) struct SecretDecryptor {
 
 impl SecretDecryptor {
     /// New installations derive the key with a salt. Older passwords still use the unsalted key.
-    pub(crate) fn new(key: Option<&str>, security: Option<&SecurityFile>) -> Self {
+    pub(crate) fn new(key: Option<&str>, salt: Option<&[u8]>) -> Self {
         let Some(key) = key else {
             return Self::default();
         };
-        let salt = security.and_then(|security| security.salt.as_ref());
         let salted = salt
             .map(|salt| hearth_kdf::pbkdf2_sha512(key.as_bytes(), salt, KDF_ITERATIONS).to_vec());
         let plain = Sha1::digest(key.as_bytes()).to_vec();

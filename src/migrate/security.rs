@@ -138,10 +138,11 @@ impl<'s> PropertyReader<'s> {
             *byte = own;
         }
 
+        let salt = security.and_then(|file| file.salt.as_deref());
         let uses_blowfish = security.is_none_or(|file| !file.is_aes);
         Self {
             security,
-            blowfish: uses_blowfish.then(|| SecretDecryptor::new(Some(blowfish_key), security)),
+            blowfish: uses_blowfish.then(|| SecretDecryptor::new(Some(blowfish_key), salt)),
             aes_key: security.is_none_or(|file| file.is_aes).then_some(aes_key),
             failure,
         }

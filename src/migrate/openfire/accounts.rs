@@ -213,7 +213,9 @@ impl Openfire {
 
     fn password_reader(&self, users: &BTreeMap<Localpart, Row>) -> PasswordReader {
         let key = self.property(PASSWORD_KEY);
-        let mut decryptor = SecretDecryptor::new(key, self.options.security.as_ref());
+        let security = self.options.security.as_ref();
+        let salt = security.and_then(|file| file.salt.as_deref());
+        let mut decryptor = SecretDecryptor::new(key, salt);
 
         // An account with both an encrypted password and a SCRAM credential shows which key is in use.
         let samples: Vec<_> = users
