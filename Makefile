@@ -246,10 +246,10 @@ smoke: server venv
 smoke-timing: server venv
 	$(PYTEST_TIMING) -m 'smoke and timing'
 
-# Includes the tests of `smoke`, so that each file starts its nodes once. WITHOUT names files to leave out.
+# Includes the tests of `smoke`, so that each file starts its nodes once.
 clients: server venv
 	$(COLLECT)
-	$(PYTEST_SUITE) -m 'not (timing or quick or slow or upgrade)' $(addprefix --ignore cluster-tests/clients/,$(WITHOUT))
+	$(PYTEST_SUITE) -m 'not (timing or quick or slow or upgrade)'
 
 # Includes the tests of `smoke-timing`.
 clients-timing: server venv
