@@ -21,6 +21,8 @@ class DelayingNetwork:
 
     def __init__(self, round_trip: float):
         self.round_trip = round_trip
+        # New connections carry nothing before this time.
+        self.handshakes_resume = 0.0
 
     def add(self, _: int, port: int) -> tuple[str, str]:
         """Returns the address where the node has to listen, and the address of its proxy."""
@@ -37,7 +39,7 @@ class DelayingNetwork:
                 caller.close()
                 continue
             # A real TCP handshake takes one round trip before the first byte can be sent.
-            connected = time.monotonic() + self.round_trip
+            connected = max(time.monotonic() + self.round_trip, self.handshakes_resume)
             for source, target in ((caller, callee), (callee, caller)):
                 target.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 in_flight = queue.SimpleQueue()
@@ -87,6 +89,23 @@ def test_a_cluster_forms_serves_and_fails_over_at_a_round_trip_of_300_ms():
         leader.process.kill()
         for number, node in enumerate(node for node in nodes if node is not leader):
             create_user(node, f"survivor{number}")
+    finally:
+        for node in nodes:
+            node.kill()
+
+
+@pytest.mark.timing
+def test_an_upload_outlasts_handshakes_that_time_out_once():
+    network = DelayingNetwork(0)
+    nodes = start_cluster(network=network, config=LISTENER)
+    try:
+        create_user(nodes[0], "ann")
+        people = People()
+        _, url, token = people.slot(nodes[0], "ann", "slow.jpg", 5)
+
+        network.handshakes_resume = time.monotonic() + 1.5
+        done = https(nodes[0], "PUT", url, body=b"image", headers={"Authorization": token})
+        assert done.status == 201, done.data
     finally:
         for node in nodes:
             node.kill()

@@ -23,7 +23,7 @@ use hearth_transport::files::files_client::FilesClient;
 use hearth_transport::files::{KeepRequest, Piece, ReadRequest};
 pub(crate) use inventory::{Inventory, handle_inventory};
 use ring::digest::{self, SHA256};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use tonic::Status;
 use tonic::transport::Channel;
 pub use uploads::StoreFileError;
@@ -40,7 +40,11 @@ pub(crate) const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time a node gets to fetch a file is this plus one second per [`FETCH_BYTES_PER_S`].
 const FETCH_BASE_TIMEOUT: Duration = Duration::from_secs(20);
 const FETCH_BYTES_PER_S: u64 = 1024 * 1024;
+/// How often a replication starts, if the voters keep changing.
 const REPLICATION_ATTEMPTS: usize = 3;
+/// How often a failed transfer to one node is repeated, and after which pause.
+const TRANSFER_RETRIES: usize = 3;
+const TRANSFER_RETRY_DELAY: Duration = Duration::from_millis(100);
 /// The slowest rate at which a peer is expected to verify a file before it responds.
 const VERIFIED_BYTES_PER_S: u64 = 10 * 1024 * 1024;
 
@@ -124,17 +128,34 @@ impl FileReplicator {
         true
     }
 
+    /// Asks a node to fetch a file. That takes a new connection in each direction, whose handshake has only a second,
+    /// so one failure does not mean that the node is down. All attempts share one deadline.
     async fn request_replication(
         &self,
         node: NodeId,
         hash: FileHash,
         size: u64,
     ) -> Result<(), Status> {
+        let attempts = async {
+            for _ in 0..TRANSFER_RETRIES {
+                match self.transfer(node, hash, size).await {
+                    Ok(()) => return Ok(()),
+                    Err(status) => tracing::debug!(%status, "repeating a file transfer"),
+                }
+                sleep(TRANSFER_RETRY_DELAY).await;
+            }
+            self.transfer(node, hash, size).await
+        };
+
+        let timed_out = |_| Status::deadline_exceeded("the file transfer timed out");
+        let stored = timeout(fetch_timeout(size), attempts).await;
+        stored.map_err(timed_out)?
+    }
+
+    async fn transfer(&self, node: NodeId, hash: FileHash, size: u64) -> Result<(), Status> {
         let name = hash.to_string();
         let mut client = self.files_client(node)?;
-        let stored = timeout(fetch_timeout(size), client.keep(KeepRequest { name, size })).await;
-        let timed_out = |_| Status::deadline_exceeded("the file transfer timed out");
-        stored.map_err(timed_out)?.map(drop)
+        client.keep(KeepRequest { name, size }).await.map(drop)
     }
 
     fn files_client(&self, node: NodeId) -> Result<FilesClient<Channel>, Status> {
