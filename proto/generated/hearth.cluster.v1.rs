@@ -348,6 +348,23 @@ pub struct StatusResponse {
     pub process: ::prost::bytes::Bytes,
     #[prost(message, repeated, tag = "51")]
     pub contacts: ::prost::alloc::vec::Vec<Contact>,
+    /// The memory that it may have, in bytes; 0 if that is not known. Releases before 0.8 send neither this nor the following.
+    #[prost(uint64, tag = "52")]
+    pub memory_limit: u64,
+    /// The fullest first.
+    #[prost(message, repeated, tag = "53")]
+    pub connections: ::prost::alloc::vec::Vec<ConnectionUsage>,
+}
+/// One of a node's connection limits.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConnectionUsage {
+    /// A newer release may send kinds that the receiver does not know.
+    #[prost(string, tag = "1")]
+    pub kind: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "2")]
+    pub used: u64,
+    #[prost(uint64, tag = "3")]
+    pub limit: u64,
 }
 /// What a node knows of another member. Times are in milliseconds since 1970.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

@@ -53,6 +53,7 @@ use super::raft_group::{RaftCallError, RaftClient, RaftMember};
 use super::rate_limit::{Quota, RateLimiter};
 use super::relay::{Delivery, Relay, RelayError};
 use super::rpc::batching::CoalescedQuery;
+use super::status::capacity::ConnectionLimits;
 use super::storage::Storage;
 use super::time::TimeRecorder;
 
@@ -74,6 +75,7 @@ pub struct Cluster {
     pub(super) history: Arc<History>,
     pub(super) diagnostics: DiagnosticsSource,
     pub(super) login_throttle: ThrottleSource,
+    pub(super) connection_limits: ConnectionLimits,
     pub(super) retention_plan: watch::Sender<RetentionPlan>,
     pub(super) relay: Relay,
     pub(super) calls: Arc<Calls>,
@@ -143,6 +145,7 @@ impl Cluster {
             pinned_snapshots,
             diagnostics: DiagnosticsSource::default(),
             login_throttle: ThrottleSource::default(),
+            connection_limits: ConnectionLimits::default(),
             retention_plan: watch::Sender::default(),
             pin_query: CoalescedQuery::default(),
             heartbeats,

@@ -95,9 +95,10 @@ pub use rpc::client::PeerClient;
 pub use server::{ClusterService, FileService, RelayService};
 pub use shared_config::shared_config;
 pub use status::absence::{Absence, Reason as AbsenceReason};
+pub use status::capacity::{ConnectionLimits, ConnectionUsage};
 pub use status::waiting::StartupWait;
 pub use status::zones::{ZoneReport, ZoneStatus};
-pub use status::{MemberStatus, Overview, Upgrade};
+pub use status::{MemberStatus, NodeReport, Overview, Upgrade};
 pub use storage::{Compaction, Scrub};
 
 /// Why the cluster cannot serve a request right now. A write may or may not have been executed, so

@@ -18,6 +18,7 @@ use std::time::{Duration, Instant};
 use actix_web::dev::Extensions;
 use actix_web::rt::net::TcpStream as Socket;
 use hearth_base::sync::Mutex;
+use hearth_base::telemetry::Usage;
 use hearth_base::telemetry::metrics::Bound;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
@@ -175,9 +176,13 @@ impl Connections {
         self.limit.max - self.limit.slots.available_permits()
     }
 
+    pub fn usage(&self) -> Usage {
+        Usage::of_slots(self.limit.slots.available_permits(), self.limit.max)
+    }
+
     /// Whether the limit is reached, or has just caused a refusal.
     pub fn is_full(&self) -> bool {
-        self.open() == self.limit.max || self.limit.is_overloaded()
+        self.usage().is_full() || self.limit.is_overloaded()
     }
 
     /// How many the server accepts, including the reserve.

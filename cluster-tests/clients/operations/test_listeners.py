@@ -84,6 +84,10 @@ def test_a_full_client_port_fails_its_own_probe_only(start):
     assert probe.readiness() == 200
     connect(node, register(node))
     expect(node, "listeners", "degraded", "limit")
+    assert " 2 of 2 (xmpp)\n" in run_cli(node, "cluster", "status").stdout
+    assert [metric(node, f'hearth_{name}_connections{{kind="xmpp"}}') for name in ("open", "max")] == [2, 2]
+    (member,) = probe.get("/hearth/v1/cluster/nodes").json()
+    assert [metric(node, f"hearth_{name}_bytes") for name in ("memory_limit", "disk_size")] == [member["memory"]["limit"], member["disk"]["limit"]]
 
     clients.pop().socket.close()
     probe.wait_for(set())

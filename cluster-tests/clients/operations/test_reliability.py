@@ -73,6 +73,8 @@ def test_two_voters_are_one_warning_and_a_dead_leader_is_not_shown_as_up(cleanup
     status = overview(survivor)
     assert status["leader"] is None
     assert [(one["up"], one["leader"], one["senior"]) for one in status["nodes"] if one["name"] == name] == [(False, False, False)]
+    for one in status["nodes"]:
+        assert [one[resource] is not None for resource in ("memory", "disk", "connections")] == [one["reachable"]] * 3
 
     table = terminal_lines(survivor, "cluster", "nodes")
     assert table[2].startswith(name) and table[2].split()[2:4] == ["unreachable", "voter"]

@@ -2,11 +2,17 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 use rustix::process::{Resource, getrlimit};
 
-/// The smallest limit that is known, in bytes.
+/// The smallest limit that is known, in bytes. It is read once, because that takes many files.
 pub fn available() -> Option<usize> {
+    static AVAILABLE: LazyLock<Option<usize>> = LazyLock::new(detect);
+    *AVAILABLE
+}
+
+fn detect() -> Option<usize> {
     let of_process = [Resource::Data, Resource::As].map(|resource| getrlimit(resource).current);
     let of_system = of_system(|path| fs::read_to_string(path).ok());
     let smallest = of_process.into_iter().chain([of_system]).flatten().min()?;

@@ -12,6 +12,7 @@ pub mod recent;
 mod request_ids;
 pub mod system_facts;
 pub mod trace;
+mod usage;
 
 use std::io::IsTerminal;
 
@@ -23,6 +24,7 @@ use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::fmt::writer::MakeWriterExt;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
+pub use usage::Usage;
 
 use crate::config::{Log, LogFormat};
 

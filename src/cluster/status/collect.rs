@@ -8,12 +8,12 @@ use std::time::Duration;
 use futures_util::future::{BoxFuture, join_all};
 use hearth_base::clock::{self, Timestamp};
 use hearth_base::formats;
-use hearth_base::memory::Breakdown;
+use hearth_base::memory::{self, Breakdown};
 use hearth_base::scheduling_delay;
 use hearth_base::telemetry::health::{Check, Finding, Findings, Runner, Severity};
 use hearth_base::telemetry::metrics::process;
 use hearth_base::telemetry::metrics::xmpp::CERTIFICATE_EXPIRY;
-use hearth_base::telemetry::recent;
+use hearth_base::telemetry::{Usage, recent};
 use hearth_base::worker::{WorkerStatus, Workers};
 use hearth_raft::NodeId;
 use hearth_state::State;
@@ -27,6 +27,7 @@ use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::absence::{self, Absence};
+use super::capacity::{ConnectionLimits, ConnectionUsage};
 use super::{MemberStatus, NodeReport, Overview};
 use crate::raft_group::{GroupMember, RaftClient, RaftMember};
 use crate::{Cluster, RaftCallError, local_node};
@@ -57,6 +58,11 @@ impl Cluster {
     /// Where this node reports the results of its own health checks.
     pub fn findings(&self) -> &Findings {
         self.group.node().findings()
+    }
+
+    /// Where this node's servers report how many connections they have and allow.
+    pub fn connection_limits(&self) -> &ConnectionLimits {
+        &self.connection_limits
     }
 
     /// This node's status. With `checksum_at`, it includes the checksum of the snapshot pinned at
@@ -94,6 +100,7 @@ impl Cluster {
         let [disk_free, disk_size] = process::disk(&self.own.data_dir).unwrap_or_default();
         let [inodes_free, inodes_total] = process::inodes(&self.own.data_dir).unwrap_or_default();
         let memory = Breakdown::now();
+        let connections = self.connection_limits.current();
         StatusResponse {
             uuid: identity.uuid.into_bytes().to_vec().into(),
             node: identity.node_id,
@@ -110,6 +117,8 @@ impl Cluster {
             draining: self.own.is_draining(),
             memory: memory.resident.unwrap_or(0),
             memory_parts: memory.parts.into_iter().map(encode_memory_part).collect(),
+            memory_limit: memory::available().unwrap_or(0) as u64,
+            connections: connections.into_iter().map(encode_usage).collect(),
             disk_free,
             disk_size,
             disk_reserve: self.disk_reserve(disk_size),
@@ -497,6 +506,8 @@ fn report(own: StatusResponse, last: u64, pinned_index: Option<u64>) -> NodeRepo
         lag: last.saturating_sub(own.applied),
         draining: own.draining,
         memory: own.memory,
+        memory_limit: own.memory_limit,
+        connections: own.connections.into_iter().map(decode_usage).collect(),
         memory_parts: own
             .memory_parts
             .into_iter()
@@ -532,6 +543,17 @@ fn report(own: StatusResponse, last: u64, pinned_index: Option<u64>) -> NodeRepo
 fn encode_memory_part((name, bytes): (&str, u64)) -> wire::MemoryPart {
     let name = name.to_owned();
     wire::MemoryPart { name, bytes }
+}
+
+fn encode_usage(connections: ConnectionUsage) -> wire::ConnectionUsage {
+    let (kind, Usage { used, limit }) = (connections.kind, connections.usage);
+    wire::ConnectionUsage { kind, used, limit }
+}
+
+fn decode_usage(connections: wire::ConnectionUsage) -> ConnectionUsage {
+    let wire::ConnectionUsage { kind, used, limit } = connections;
+    let usage = Usage { used, limit };
+    ConnectionUsage { kind, usage }
 }
 
 fn encode_finding(finding: Finding) -> wire::HealthFinding {

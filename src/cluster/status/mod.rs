@@ -2,6 +2,7 @@
 
 pub(crate) mod absence;
 mod absence_file;
+pub(crate) mod capacity;
 mod collect;
 pub(crate) mod names;
 pub(crate) mod pushed;
@@ -22,6 +23,7 @@ use hearth_transport::cluster::SharedConfig;
 use uuid::Uuid;
 
 use self::absence::Absence;
+use self::capacity::ConnectionUsage;
 use super::health_report::STALL_TIMEOUT;
 
 #[derive(Clone, Debug)]
@@ -75,6 +77,10 @@ pub struct NodeReport {
     pub checksum: Option<(u64, Bytes)>,
     /// The memory of the process, in bytes; 0 if it is not known.
     pub memory: u64,
+    /// The memory that it may have, in bytes; 0 if that is not known, and from releases before 0.8.
+    pub memory_limit: u64,
+    /// Its connection limits, the fullest first. Releases before 0.8 send none.
+    pub connections: Vec<ConnectionUsage>,
     /// The name and size of each part of that memory. Older releases send none.
     pub memory_parts: Vec<(String, u64)>,
     /// The free space and the size of the disk with its data, in bytes.
@@ -131,12 +137,6 @@ impl NodeReport {
 
     pub fn is_stalled(&self) -> bool {
         self.flush_delay >= STALL_TIMEOUT
-    }
-
-    /// `None` if the size of the disk is not known.
-    pub fn disk_free_percent(&self) -> Option<u64> {
-        let [free, size] = self.disk;
-        free.saturating_mul(100).checked_div(size)
     }
 }
 

@@ -146,6 +146,33 @@ pub struct ClusterMember {
     pub checksum: Option<StateChecksum>,
     /// The results of its pings to the other members. A link that has not been measured is left out.
     pub links: Option<Vec<NodeLink>>,
+    /// Its resident memory, and what its machine or container allows; null if either is not known.
+    pub memory: Option<ByteUsage>,
+    /// The disk of its data directory, on which all that is not available to it counts as used; null if it is not known.
+    pub disk: Option<ByteUsage>,
+    /// Its connection limits, the fullest first; null if they are not known.
+    pub connections: Option<Vec<NodeConnections>>,
+}
+
+#[derive(Clone, Copy, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct ByteUsage {
+    /// The bytes in use.
+    pub used: u64,
+    /// The most bytes that can be used.
+    pub limit: u64,
+}
+
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct NodeConnections {
+    /// The configuration section of the ports, such as `rest` or `xmpp`, followed by `_logins` for the limit on
+    /// unauthenticated connections.
+    pub kind: String,
+    /// The open connections.
+    pub used: u64,
+    /// The most connections that the node accepts.
+    pub limit: u64,
 }
 
 #[derive(Serialize, Deserialize, JsonSchema)]

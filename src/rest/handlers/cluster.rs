@@ -2,23 +2,26 @@
 
 use data_encoding::HEXLOWER;
 use hearth_base::clock::Timestamp;
+use hearth_base::telemetry::Usage;
 use hearth_base::telemetry::health::Severity;
 use hearth_base::worker::WorkerStatus;
 use hearth_service::cluster::health_report::{Problem, Verdict};
 use hearth_service::cluster::maintenance::{Deadline, DrainOutcome, Turn};
 use hearth_service::cluster::notifications::Delivery;
-use hearth_service::cluster::{MemberStatus, Overview, Upgrade, ZoneReport, ZoneStatus};
+use hearth_service::cluster::{
+    ConnectionUsage, MemberStatus, NodeReport, Overview, Upgrade, ZoneReport, ZoneStatus,
+};
 use hearth_service::retention::RetentionStatus;
 
 use super::cluster_query::{ClusterQuery, LogIndex, NodeName};
 use super::prelude::*;
 use crate::bodies::DateTime;
 use crate::bodies::cluster::{
-    AcceptedTolerance, ArchiveRetention, ClusterHealth, ClusterMember, ClusterMembers,
+    AcceptedTolerance, ArchiveRetention, ByteUsage, ClusterHealth, ClusterMember, ClusterMembers,
     ClusterStatus, ClusterZone, Compaction, ConfirmedTime, FormatUpgrade, HealthFinding,
-    HeldRetention, LeadershipTransfer, NodeAbsence, NodeDrain, NodeLink, NodeMaintenance,
-    NotificationRecipient, NotificationTest, RetentionDeletions, SetAside, StateChecksum,
-    UnarchivedMessages, UpgradeBlocker, Worker,
+    HeldRetention, LeadershipTransfer, NodeAbsence, NodeConnections, NodeDrain, NodeLink,
+    NodeMaintenance, NotificationRecipient, NotificationTest, RetentionDeletions, SetAside,
+    StateChecksum, UnarchivedMessages, UpgradeBlocker, Worker,
 };
 
 #[derive(Parameters)]
@@ -458,7 +461,24 @@ fn entity(leader: Option<u64>, member: &MemberStatus) -> ClusterMember {
             value: HEXLOWER.encode(sum),
         }),
         links: links(member),
+        memory: report.and_then(NodeReport::memory_usage).map(bytes),
+        disk: report.and_then(NodeReport::disk_usage).map(bytes),
+        connections: report.and_then(connections),
     }
+}
+
+fn bytes(Usage { used, limit }: Usage) -> ByteUsage {
+    ByteUsage { used, limit }
+}
+
+fn connections(report: &NodeReport) -> Option<Vec<NodeConnections>> {
+    let describe = |one: &ConnectionUsage| NodeConnections {
+        kind: one.kind.clone(),
+        used: one.usage.used,
+        limit: one.usage.limit,
+    };
+    let all = &report.connections;
+    (!all.is_empty()).then(|| all.iter().map(describe).collect())
 }
 
 fn links(member: &MemberStatus) -> Option<Vec<NodeLink>> {

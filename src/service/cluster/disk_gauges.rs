@@ -27,7 +27,8 @@ struct Reading {
 #[derive(Clone, Copy, Debug)]
 struct Values {
     part_bytes: [u64; PARTS.len()],
-    free_bytes: Option<u64>,
+    /// The free space and the size.
+    disk: Option<[u64; 2]>,
     oldest_change_age: Duration,
 }
 
@@ -67,7 +68,7 @@ impl ClusterManager {
             let dir = &backend.config().data_dir;
             Values {
                 part_bytes: PARTS.map(|part| dir_size(&dir.join(part))),
-                free_bytes: process::disk(dir).map(|[free, _]| free),
+                disk: process::disk(dir),
                 oldest_change_age: feed.oldest_change_age(&backend.local()).unwrap_or_default(),
             }
         };
@@ -77,8 +78,9 @@ impl ClusterManager {
         for (part, bytes) in PARTS.into_iter().zip(values.part_bytes) {
             page.count(catalog::DISK_BYTES, [part], bytes);
         }
-        if let Some(free) = values.free_bytes {
+        if let Some([free, size]) = values.disk {
             page.count(catalog::DISK_FREE_BYTES, [], free);
+            page.count(catalog::DISK_SIZE_BYTES, [], size);
         }
         page.count(
             catalog::CHANGES_OLDEST_SECONDS,
@@ -96,10 +98,10 @@ mod tests {
     fn while_the_disk_hangs_a_scrape_gets_the_previous_values() {
         let values = |free| Values {
             part_bytes: [0; PARTS.len()],
-            free_bytes: Some(free),
+            disk: Some([free, 10]),
             oldest_change_age: Duration::ZERO,
         };
-        let free = |values: Option<Values>| values?.free_bytes;
+        let free = |values: Option<Values>| values?.disk.map(|[free, _]| free);
         let (gauges, (_release, hang)) = (Arc::<DiskGauges>::default(), std::sync::mpsc::channel());
         gauges.lock().last = Some(values(1));
         assert_eq!(

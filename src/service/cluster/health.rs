@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_base::telemetry::health::Check;
+use hearth_cluster::ConnectionLimits;
 use hearth_cluster::health_report::{STALL_TIMEOUT, Verdict};
 use tokio::runtime::Handle;
 
@@ -115,6 +116,15 @@ pub struct Health {
     started: AtomicBool,
     /// The last result of the health checks.
     pub(crate) last_verdict: Mutex<Verdict>,
+}
+
+impl Health {
+    pub(super) fn new(limits: ConnectionLimits) -> Self {
+        Self {
+            listeners: WatchedListeners::new(limits),
+            ..Self::default()
+        }
+    }
 }
 
 /// The readiness conditions, in the order in which they are checked.

@@ -26,7 +26,6 @@ impl ClusterManager {
 
         let memory = MemoryCheck {
             backend: Arc::clone(&self.backend),
-            available_memory: memory::available().unwrap_or(0) as u64,
             full_checks: 0,
         };
         workers.spawn(Worker::per_node("limits").every(CHECK_INTERVAL), memory);
@@ -41,7 +40,6 @@ impl ClusterManager {
 
 struct MemoryCheck {
     backend: Arc<Backend>,
-    available_memory: u64,
     full_checks: u32,
 }
 
@@ -64,10 +62,12 @@ impl MemoryCheck {
     fn memory(&mut self) -> Option<String> {
         let budget = nearly_full(memory::used_percent() as u64, 100);
         self.full_checks = budget.map_or(0, |_| self.full_checks.saturating_add(1));
-        if let Some(percent) = nearly_full(process::memory().unwrap_or(0), self.available_memory) {
+
+        let limit = memory::available().unwrap_or(0) as u64;
+        if let Some(percent) = nearly_full(process::memory().unwrap_or(0), limit) {
             return Some(format!(
                 "the process uses {percent}% of the {} MiB of memory that it may have",
-                self.available_memory >> 20
+                limit >> 20
             ));
         }
         let percent = budget.filter(|_| self.full_checks >= MAX_FULL_CHECKS)?;
@@ -99,8 +99,9 @@ struct StateChecks(Arc<Backend>);
 
 impl StateChecks {
     /// In the order of the warnings in `run`.
-    const CHECKS: &[Check; 6] = &[
+    const CHECKS: &[Check; 7] = &[
         Check::LdapTls,
+        Check::LdapKeys,
         Check::CommunicationRules,
         Check::GroupNames,
         Check::AttachmentRetention,
@@ -115,6 +116,7 @@ impl Task for StateChecks {
         let state = backend.local();
         let warnings: [_; Self::CHECKS.len()] = [
             ldap::plaintext_warning(&state),
+            ldap::keys_warning(&state),
             communication_rules::warning(&state),
             group_names::warning(&state),
             files::retention_warning(backend, &state),

@@ -7,7 +7,7 @@ use hearth_base::telemetry::metrics::{self, Page, catalog};
 use hearth_cluster::health_report::STALL_TIMEOUT;
 use hearth_state::State;
 
-use super::ClusterManager;
+use super::{ClusterManager, ConnectionUsage};
 use crate::federation::{LinkReport, link_reports};
 
 impl ClusterManager {
@@ -21,6 +21,14 @@ impl ClusterManager {
         self.write_state_metrics(page, &self.backend.local());
         Self::write_federation(page, &self.backend.local());
         self.write_disk_metrics(page);
+        self.write_connections(page);
+    }
+
+    fn write_connections(&self, page: &mut Page) {
+        for ConnectionUsage { kind, usage } in self.backend.cluster.connection_limits().current() {
+            page.count(catalog::OPEN_CONNECTIONS, [&kind], usage.used);
+            page.count(catalog::MAX_CONNECTIONS, [&kind], usage.limit);
+        }
     }
 
     fn write_clock(page: &mut Page) {

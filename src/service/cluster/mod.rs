@@ -43,8 +43,9 @@ use hearth_cluster::AdminError;
 // Protocol crates do not depend on the crates below the service layer.
 use hearth_cluster::Compaction;
 pub use hearth_cluster::{
-    Absence, AbsenceReason, MemberStatus, Overview, RelayError, Unavailable, Upgrade, ZoneReport,
-    ZoneStatus, checksums, health_report, history, incidents, restart,
+    Absence, AbsenceReason, ConnectionUsage, MemberStatus, NodeReport, Overview, RelayError,
+    Unavailable, Upgrade, ZoneReport, ZoneStatus, checksums, health_report, history, incidents,
+    restart,
 };
 pub use hearth_raft::{Damage, NodeId};
 use hearth_state::Command;
@@ -104,7 +105,7 @@ impl ClusterManager {
             feed: Arc::clone(feed),
             retention: Arc::clone(retention),
             disk_gauges: Arc::default(),
-            health: Health::default(),
+            health: Health::new(backend.cluster.connection_limits().clone()),
             notifier: Notifier::new(backend, messages),
             startup_values: properties::startup_values(&backend.local()),
             backup_followers: Arc::default(),

@@ -10,11 +10,13 @@ use std::sync::Arc;
 use hearth_base::addresses::client_network;
 use hearth_base::config::Xmpp;
 use hearth_base::sync::Mutex;
+use hearth_base::telemetry::Usage;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 #[derive(Debug)]
 pub(crate) struct Admission {
     connections: Arc<Semaphore>,
+    max_connections: usize,
     /// Permits for connections that have no session yet.
     pre_auth: Arc<Semaphore>,
     max_pre_auth: u32,
@@ -38,9 +40,11 @@ pub(crate) struct PreAuthPermit {
 impl Admission {
     pub(crate) fn new(config: &Xmpp) -> Self {
         let semaphore = |count: usize| Arc::new(Semaphore::new(count.min(Semaphore::MAX_PERMITS)));
+        let connections = semaphore(config.connections);
         let pre_auth = semaphore(config.logins);
         Self {
-            connections: semaphore(config.connections),
+            max_connections: connections.available_permits(),
+            connections,
             max_pre_auth: u32::try_from(pre_auth.available_permits()).unwrap_or(u32::MAX),
             pre_auth,
             per_address: config.logins_per_address,
@@ -65,9 +69,19 @@ impl Admission {
         is_admitted.then_some((permit, pre_auth_permit))
     }
 
+    pub(crate) fn usage(&self) -> Usage {
+        Usage::of_slots(self.connections.available_permits(), self.max_connections)
+    }
+
+    /// The connections that have no session yet.
+    pub(crate) fn pre_auth_usage(&self) -> Usage {
+        let free = self.pre_auth.available_permits();
+        Usage::of_slots(free, self.max_pre_auth as usize)
+    }
+
     /// Whether the limit on all connections, or on those without a session, is reached.
     pub(crate) fn is_full(&self) -> bool {
-        self.connections.available_permits() == 0 || self.pre_auth.available_permits() == 0
+        self.usage().is_full() || self.pre_auth_usage().is_full()
     }
 
     /// Waits until no client is logging in. No new connection is admitted while it waits.

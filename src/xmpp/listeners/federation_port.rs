@@ -46,7 +46,8 @@ impl FederationPort {
 
     pub(super) fn serve(self, server: &Arc<Server>) {
         let is_open = Arc::new(AtomicBool::new(false));
-        let listener = (self.port().key(), ListenerKind::Servers, self.is_direct_tls);
+        let key = self.port().key();
+        let listener = (key, ListenerKind::Servers, self.is_direct_tls);
         let seen = Arc::clone(&is_open);
         status::watch(server, self.address, listener, move |server| {
             match seen.load(Ordering::Acquire) {
@@ -54,6 +55,7 @@ impl FederationPort {
                 false => ListenerStatus::Failed,
             }
         });
+        status::watch_limits(server, key, |server| &server.federation.admission);
 
         let transport = if self.is_direct_tls {
             "tls"

@@ -339,12 +339,14 @@ fn serve_streams(server: &Arc<Server>, listener: TcpListener, port: Port) -> io:
         status::watch(server, address, listener, |server| {
             ListenerStatus::full_if(server.admission.is_full())
         });
+        status::watch_limits(server, port.key(), |server| &server.admission);
         tracing::info!("serving XMPP clients on {address} ({})", transport.name());
     } else {
         let listener = (port.key(), ListenerKind::Components, false);
         status::watch(server, address, listener, |server| {
             ListenerStatus::full_if(server.component_admission.is_full())
         });
+        status::watch_limits(server, port.key(), |server| &server.component_admission);
         tracing::info!("serving XMPP components on {address}");
     }
     Ok(())
@@ -375,6 +377,12 @@ fn serve_web(
         let scheme = if has_tls { "https" } else { "http" };
         let address = port.local_addr()?;
         tracing::info!("serving BOSH and WebSocket on {address} ({scheme})");
+
+        let counted = connections.clone();
+        let watched = server.service.cluster.listeners();
+        watched.watch_limit(key, "", move || Some(counted.usage()));
+        // Browsers also count against the limits of the other clients, whose ports may be closed.
+        status::watch_limits(server, "xmpp.listen", |server| &server.admission);
 
         let connections = connections.clone();
         status::watch(

@@ -1,11 +1,28 @@
-//! Tells the readiness probe and the health check whether a listener is full or closed.
+//! Tells the readiness probe and the health check whether a listener is full or closed, and the status how full it is.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
 
 use hearth_service::cluster::listeners::{ListenerKind, ListenerStatus, WatchedListener};
 
+use crate::connection::admission::Admission;
 use crate::server::Server;
+
+/// Watches both limits of the admission that serves the port with this configuration key.
+pub(super) fn watch_limits(server: &Arc<Server>, key: &str, admission: fn(&Server) -> &Admission) {
+    let listeners = server.service.cluster.listeners();
+
+    let weak = Arc::downgrade(server);
+    listeners.watch_limit(key, "", move || {
+        weak.upgrade().map(|server| admission(&server).usage())
+    });
+
+    let weak = Arc::downgrade(server);
+    listeners.watch_limit(key, "_logins", move || {
+        weak.upgrade()
+            .map(|server| admission(&server).pre_auth_usage())
+    });
+}
 
 pub(super) fn watch(
     server: &Arc<Server>,

@@ -147,6 +147,8 @@ metrics! {
     CLOCK_AHEAD_SECONDS: Gauge = "hearth_clock_ahead_seconds";
     /// Space available to this node on the disk of its data directory.
     DISK_FREE_BYTES: Gauge = "hearth_disk_free_bytes";
+    /// Size of the disk of this node's data directory.
+    DISK_SIZE_BYTES: Gauge = "hearth_disk_size_bytes";
     /// When `hearth backup` last made a complete backup, as a Unix timestamp, or 0. All nodes
     /// report the same value.
     LAST_BACKUP_TIME_SECONDS: Gauge = "hearth_last_backup_time_seconds";
@@ -180,6 +182,13 @@ metrics! {
     /// Memory by the part of the node that holds it. The part `unexplained` is the resident memory
     /// minus all other parts, and includes the replicated state.
     MEMORY_BYTES: Gauge = "hearth_memory_bytes" [part];
+    /// The memory that the machine, the container and the process limits allow. Absent if that is not known.
+    MEMORY_LIMIT_BYTES: Gauge = "hearth_memory_limit_bytes";
+    /// Open connections that count against a limit. `kind` is the configuration section of the ports,
+    /// such as `rest` or `xmpp`, followed by `_logins` for the limit on unauthenticated connections.
+    OPEN_CONNECTIONS: Gauge = "hearth_open_connections" [kind];
+    /// The limit for `hearth_open_connections`.
+    MAX_CONNECTIONS: Gauge = "hearth_max_connections" [kind];
     /// CPU time used, user and system.
     PROCESS_CPU_SECONDS_TOTAL: Counter = "process_cpu_seconds_total";
     /// Resident memory.

@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use super::instruments::to_f64;
 use super::{Page, catalog};
-use crate::memory::Breakdown;
+use crate::memory::{self, Breakdown};
 
 /// Clock ticks per second in `/proc`. It is 100 on every architecture.
 const TICKS_PER_SECOND: f64 = 100.0;
@@ -25,6 +25,10 @@ pub fn write(page: &mut Page) {
         (
             catalog::PROCESS_RESIDENT_MEMORY_BYTES,
             memory.resident.map(to_f64),
+        ),
+        (
+            catalog::MEMORY_LIMIT_BYTES,
+            memory::available().map(|bytes| to_f64(bytes as u64)),
         ),
         (
             catalog::PROCESS_OPEN_FDS,

@@ -3,6 +3,7 @@
 //! ```text
 //! nodes, node             the cluster page, and one node
 //! topology                the nodes in their zones, and the links between them
+//! capacity                used and limit of a node's memory, disk and connections
 //! memory                  what the memory of a node consists of
 //! health                  the result of the health checks, and the next node to restart
 //! history                 charts of the last 30 days
@@ -15,6 +16,7 @@
 //! ```
 
 pub(crate) mod backup;
+mod capacity;
 pub(crate) mod certificates;
 pub(crate) mod health;
 pub(crate) mod history;

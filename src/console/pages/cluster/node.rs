@@ -9,12 +9,12 @@ use maud::{Markup, html};
 use tokio::time::timeout;
 
 use super::nodes::{selected_node, state};
-use super::{certificates, history, logs, memory, topology};
+use super::{capacity, certificates, history, logs, memory, topology};
 use crate::context::call::Call;
 use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::state::overview::display_name;
-use crate::ui::format::{day, number, prose, size, time};
+use crate::ui::format::{day, number, prose, time};
 
 /// All nodes are asked for their certificates, and one that hangs must not hold up this page.
 const CERTIFICATE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -80,8 +80,9 @@ fn details(call: &Call, member: &MemberStatus) -> Markup {
             @if let Some(own) = report {
                 div { dt { "Applied index" } dd { (number(own.applied)) } }
                 div { dt { "Replication lag" } dd { (number(own.lag)) " entries" } }
-                div { dt { "Memory" } dd { (size(own.memory)) } }
-                div { dt { "Disk free" } dd { (size(own.disk[0])) " of " (size(own.disk[1])) } }
+                div { dt { "Memory" } dd { (capacity::memory(report)) } }
+                div { dt { "Disk" } dd { (capacity::disk(report)) } }
+                div { dt { "Connections" } dd { (capacity::all_connections(own)) } }
                 div { dt { "Version" } dd { (own.version) } }
             }
             div { dt { "Node ID" } dd.mono { (member.id) } }

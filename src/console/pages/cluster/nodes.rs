@@ -2,17 +2,16 @@
 
 use hearth_service::cluster::NodeId;
 use hearth_service::cluster::checksums::{Comparison, compare};
-use hearth_service::cluster::health_report::disk_space;
 use hearth_service::cluster::{MemberStatus, Overview, Upgrade};
 use maud::{Markup, html};
 
 use super::health::{health, next_to_restart};
-use super::topology;
+use super::{capacity, topology};
 use crate::context::call::Call;
 use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::state::overview::display_name;
-use crate::ui::format::{count, number, size, time};
+use crate::ui::format::{count, number, time};
 
 pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let overview = call.console.overview().await;
@@ -78,7 +77,7 @@ pub(crate) fn table(call: &Call, overview: &Overview) -> Markup {
         div.scroll { table {
             thead { tr {
                 th { "Node" } th { "State" } th.n { "Replication lag" } th.n { "Sessions" } th.n.less { "Memory" }
-                th.n.less { "Disk free" } th.less { "Version" } th.less { "Up since" }
+                th.n.less { "Disk" } th.n.less { "Connections" } th.less { "Version" } th.less { "Up since" }
             } }
             tbody { @for member in &overview.members { (row(call, overview, member)) } }
         } }
@@ -88,8 +87,6 @@ pub(crate) fn table(call: &Call, overview: &Overview) -> Markup {
 fn row(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
     let id = |what: &str| format!("{what}-{}", member.id);
     let (report, nodes) = (member.report.as_ref(), &call.state.nodes);
-    let free = report.and_then(|own| own.disk_free_percent());
-    let is_low = report.and_then(disk_space).is_some();
     let unknown = || "–".to_owned();
     html! {
         tr id=(call.row(id("node"))) {
@@ -101,10 +98,9 @@ fn row(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
             (call.cell(&id("state"), "keep", state(overview, member)))
             (call.cell(&id("lag"), "n", topology::lag(member)))
             (call.cell(&id("sessions"), "n", number(call.state.sessions.len_on(member.uuid) as u64)))
-            (call.cell(&id("memory"), "n less", report.map_or_else(unknown, |own| size(own.memory))))
-            (call.cell(&id("disk"), "n less", html! {
-                span class=[is_low.then_some("warn")] { (free.map_or_else(unknown, |free| format!("{free} %"))) }
-            }))
+            (call.cell(&id("memory"), "n less", capacity::memory(report)))
+            (call.cell(&id("disk"), "n less", capacity::disk(report)))
+            (call.cell(&id("connections"), "n less", capacity::fullest_connections(report)))
             (call.cell(&id("version"), "less", report.map_or_else(unknown, |own| own.version.clone())))
             (call.cell(&id("since"), "less", html! {
                 @if let Some(up) = nodes.get(member.uuid) { (time(up.joined)) } @else { "–" }

@@ -3,6 +3,7 @@
 mod affiliations;
 mod archive_search;
 mod audit;
+mod capacity_table;
 mod certificate;
 mod cluster;
 mod communication_rules;

@@ -7,7 +7,7 @@ use hearth_cluster::health_report::{self, MemberView, NodeLocation, Verdict};
 use hearth_rest::bodies::cluster::{ClusterMember, ClusterStatus, FormatUpgrade};
 
 use super::cluster::node_name;
-use super::{node_table, silences, status_watch};
+use super::{capacity_table, node_table, silences, status_watch};
 use crate::cli::output::{Column, sanitize};
 use crate::cli::request::{self, parse};
 use crate::cli::responses::ClusterWorkers;
@@ -169,6 +169,10 @@ fn show(
         lines.map(|(name, value)| format!("{name:<10} {value}").trim_end().to_owned() + "\n");
     let output_text = format!("{summary}\n{}{}", lines.concat(), zone_lines(overview));
     shell.output.copy(output_text.as_bytes())?;
+
+    // The table of nodes stays last, where scripts look for it.
+    let capacity = capacity_table::lines(&overview.nodes).join("\n") + "\n";
+    shell.output.copy(capacity.as_bytes())?;
     node_table::print(shell, verb, &serde_json::to_string(&overview.nodes)?)
 }
 

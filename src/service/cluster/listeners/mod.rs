@@ -12,6 +12,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use hearth_base::sync::Mutex;
+use hearth_base::telemetry::Usage;
+use hearth_cluster::ConnectionLimits;
 use hearth_http::{Connections, Listener};
 
 /// What a listener is for. All but `Http` are connection types of Openfire.
@@ -82,6 +84,7 @@ fn lacks_descriptors() -> bool {
 #[derive(Default)]
 pub struct WatchedListeners {
     ports: Mutex<Vec<Arc<Port>>>,
+    limits: ConnectionLimits,
     is_stopping: AtomicBool,
 }
 
@@ -92,6 +95,25 @@ impl std::fmt::Debug for WatchedListeners {
 }
 
 impl WatchedListeners {
+    pub(super) fn new(limits: ConnectionLimits) -> Self {
+        Self {
+            limits,
+            ..Self::default()
+        }
+    }
+
+    /// Shows a connection limit of the port with this configuration key in the status and the metrics. It is named after
+    /// the key's section, followed by `suffix`.
+    pub fn watch_limit(
+        &self,
+        key: &str,
+        suffix: &str,
+        read: impl Fn() -> Option<Usage> + Send + Sync + 'static,
+    ) {
+        let section = key.split_once('.').map_or(key, |(section, _)| section);
+        self.limits.watch(&format!("{section}{suffix}"), read);
+    }
+
     pub fn watch(&self, listener: WatchedListener) {
         self.ports.lock().push(Arc::new(Port {
             listener,
@@ -110,6 +132,9 @@ impl WatchedListeners {
         connections: &Connections,
     ) -> io::Result<()> {
         for (key, (address, is_encrypted)) in keys.iter().zip(listener.ports()?) {
+            let counted = connections.clone();
+            self.watch_limit(key, "", move || Some(counted.usage()));
+
             let connections = connections.clone();
             self.watch(WatchedListener {
                 key,
