@@ -9,7 +9,7 @@ use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_base::secrets::{ScramHash, Secret};
 use hearth_state::keys::Digest;
-use hearth_state::login_tokens::{Command as Change, NewToken, Revocation};
+use hearth_state::login_tokens::{Command as Change, LoginToken, NewToken, Revocation};
 use hearth_state::{Command, Refusal, Reply, State};
 
 use crate::backend::Request;
@@ -79,9 +79,10 @@ impl LoginTokenManager {
         let account = state.users.get(&user);
         let account = account.ok_or_else(|| Refusal::UserNotFound(user.to_string()))?;
 
-        let bytes = self.backend.secret_bytes(caller, b"login token")?;
-        let random = HEXLOWER.encode(bytes.get(..RANDOM_BYTES).unwrap_or(&bytes));
-        let password = Secret::new(format!("{PREFIX}{random}"));
+        let credential = self
+            .backend
+            .new_credential(caller, b"login token", encode)?;
+        let password = credential.proposed();
 
         // A SCRAM challenge names one salt, so the token must use the salts of the account's own
         // credentials.
@@ -113,6 +114,7 @@ impl LoginTokenManager {
         let state = self.backend.local_for(caller);
         let now = Timestamp::now();
         let token = state.login_tokens.of(&user, now).find(|one| one.id == id);
+        let password = credential.issued(|password| find(&state, &user, password) == Some(id));
         Ok(IssuedToken {
             id,
             jid: self.backend.jid(&user),
@@ -180,17 +182,29 @@ impl TokenRequest {
     }
 }
 
+fn encode(bytes: &[u8]) -> String {
+    let random = HEXLOWER.encode(bytes.get(..RANDOM_BYTES).unwrap_or(bytes));
+    format!("{PREFIX}{random}")
+}
+
 /// Whether a password has the form of a token.
 pub(crate) fn is_token(password: &Secret) -> bool {
     let random = password.expose().strip_prefix(PREFIX);
     random.is_some_and(|random| random.len() == 2 * RANDOM_BYTES)
 }
 
+/// The tokens with which the user can log in now.
+pub(crate) fn usable<'s>(state: &'s State, user: &Localpart) -> Vec<&'s LoginToken> {
+    let can_suspend = state.rules().suspends_made_keys();
+    let tokens = state.login_tokens.of(user, Timestamp::now());
+    Vec::from_iter(tokens.filter(|token| !(can_suspend && token.is_suspended(&state.keys))))
+}
+
 /// The id of the user's valid token that this password is.
 pub(crate) fn find(state: &State, user: &Localpart, password: &Secret) -> Option<u64> {
     let digest = Digest::of(password.expose());
-    let mut tokens = state.login_tokens.of(user, Timestamp::now());
-    tokens
+    usable(state, user)
+        .into_iter()
         .find(|token| token.digest == digest)
         .map(|token| token.id)
 }

@@ -394,6 +394,27 @@ since! {
     resolves_room_writes,
     /// An atomic change can delete or lock an account, or change its delegated role, so that it is checked for a lockout.
     guards_last_administrator,
+    /// The API's shared secret is stored as a hash.
+    hashes_shared_secret,
+    /// API keys, tokens and signatures are derived from a key that is not in the state, and so in no backup.
+    has_external_key,
+    /// The fingerprint of a request also covers its idempotency key, which is not stored.
+    salts_fingerprints,
+    /// Deleting an API key or an administrator suspends the keys that it has made. The login tokens of a suspended key
+    /// do not work, and are revoked if it is deleted.
+    suspends_made_keys,
+    /// One command ends all sessions, devices, login tokens and console logins of an account.
+    signs_out_everywhere,
+    /// Single sign-on takes an account with a role only if its password or an administrator has confirmed the binding.
+    confirms_bindings,
+    /// The audit log also hides the values of properties whose keys end in `token`, `apiKey` and the like.
+    hides_credential_properties,
+    /// An occupant whom a communication rule denies their room is removed, and a join is checked when it is applied.
+    removes_denied_occupants,
+    /// A user whose directory groups are not stored yet is under the bans of all of them.
+    bans_ungrouped_users,
+    /// Deleting a restricted vCard4 node deletes the vCard too.
+    deletes_restricted_profiles,
 }
 
 #[cfg(test)]

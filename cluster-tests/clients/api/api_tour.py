@@ -265,6 +265,7 @@ def clients(api, own):
         device = own("GET /users/{username}/devices", "ann").body["devices"][0]
     own("DELETE /users/{username}/devices/{id}", "ann", device["id"])
     own("DELETE /users/{username}/devices", "ann")
+    own("POST /users/{username}/sign-out", "ann")
     own("DELETE /sessions/{jid}", f"ann@{DOMAIN}/phone")
     api("DELETE /sessions/{username}", "ann")
 
@@ -373,8 +374,12 @@ def oidc(_, own):
     own("POST /keys", json={"name": "reports", "scopes": ["users:read"], "expires": None, "jwt": jwt})
     assert own("GET /keys/{name}", "reports").body["jwt"] == jwt
     own("DELETE /keys/{name}", "reports")
+    settings = {"oidc.issuer": "https://127.0.0.1:1", "oidc.clientId": "hearth", "oidc.consoleUrl": "https://chat.example.org/console"}
+    own("PATCH /properties", json=settings)
+    own("PUT /oidc/bindings/{username}", "bob", json={"subject": "id-bob"})
     own("GET /oidc/bindings")
     own("DELETE /oidc/bindings/{username}", "bob")
+    own("PATCH /properties", json=dict.fromkeys(settings))
 
 
 def jobs(_, own):

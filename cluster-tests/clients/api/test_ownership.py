@@ -137,6 +137,21 @@ def test_only_revoke_issued_ends_what_a_leaked_key_has_issued(node, receiver, re
     assert [len(one) for one in left] == [0 if revokes else 1] * 4
     if revokes:
         assert "not-authorized" in client.rest()
+    else:
+        assert left[0][0]["paused"] and call(node, "GET", "/keys", child).status_code == 401
+
+
+def test_the_command_line_names_suspended_keys_and_signs_out(node):
+    name, maker = create_key(node, "keys:write")
+    assert call(node, "POST", "/keys", maker, json={"name": "child", "scopes": ["keys:read"], "expires": None}).ok
+    assert "(child)" in run_cli(node, "key", "delete", name, "--yes").stderr
+
+    user = account(node)
+    client = session(node, user, "secret", "phone")
+    for password, options, sessions in (("second", ["--keep-sessions"], 1), ("third", [], 0)):
+        result = run_cli(node, "user", "password", user, "--password-file", "-", *options, stdin=password)
+        assert (result.returncode, result.stderr, len(node.sessions())) == (0, "", sessions)
+    assert "not-authorized" in client.rest()
 
 
 def test_a_key_cannot_touch_a_stronger_one(node):

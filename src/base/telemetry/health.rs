@@ -259,6 +259,10 @@ checks! {
     /// manual. The node that ran it retries about every minute.
     LdapSync = "ldap_sync", Warning, about Cluster by Leader, impact None,
         "Correct the LDAP settings or the server, or review and confirm the held sync.";
+    /// An account has left the LDAP directory, and working API keys depend on it. The sync does not delete it until they
+    /// are taken over.
+    LdapKeys = "ldap_keys", Warning, about Cluster by Leader, impact None,
+        "Run `hearth key takeover` for each of those keys and rotate it, or delete it.";
     /// Passwords go to an LDAP server without TLS.
     LdapTls = "ldap_tls", Warning, about Cluster by Leader, impact None,
         "Enable TLS or StartTLS in the LDAP settings.";
@@ -275,6 +279,11 @@ checks! {
     /// node has never been able to connect to that port.
     Listeners = "listeners", Degraded, about Node by EachNode, impact None,
         "If a port is full, find the client that holds the connections, or raise `limits.connections`, `xmpp.connections`, `xmpp.logins` or `web.connections`. Without file descriptors, raise the limit on open files. If a port does not answer, check that the machine still has its address and that the firewall allows local connections, or restart the node.";
+    /// Within the last 10 minutes, a proxy whose own address is on a list of allowed addresses has forwarded a request whose
+    /// client is unknown, and which therefore did not match that list. Any client at an allowed address can cause this
+    /// finding with a header, so it sends no notification and raises no alert.
+    UnlistedProxy = "unlisted_proxy", Warning, about Node by EachNode, impact None,
+        "First make sure that the address is a proxy of yours, because a trusted proxy can claim any client address. Then list it in `proxies.trusted` on all nodes, and have it send `X-Forwarded-For`.";
     /// A write to a node's standard error has been waiting for 5 seconds, or the node has dropped log lines within the
     /// last 15 seconds. It keeps serving.
     Logging = "logging", Warning, about Node by EachNode, impact None,
@@ -412,6 +421,11 @@ impl Finding {
 impl Check {
     pub fn is_outage(self) -> bool {
         matches!(self.impact(), Impact::Outage | Impact::Impaired)
+    }
+
+    /// Whether its findings are sent as notifications. A client without credentials must not be able to page anybody.
+    pub fn notifies(self) -> bool {
+        self != Self::UnlistedProxy
     }
 
     /// Whether such a finding says that its node answers, but could not stand in for another.

@@ -9,6 +9,9 @@ use crate::context::content::{FormOutcome, PageContent};
 /// The field that marks a form as confirmed.
 pub(crate) const CONFIRMED_FIELD: &str = "sure";
 
+/// The id of the form, for inputs among the consequences.
+pub(crate) const FORM_ID: &str = "confirmation";
+
 pub(crate) struct Confirmation<'q> {
     /// The action to confirm: `Remove the file tea.jpg`.
     pub title: String,
@@ -28,7 +31,7 @@ impl Confirmation<'_> {
         let main = html! {
             h1 { (self.title) "?" }
             (self.consequences)
-            form.tools method="post" action=(page) {
+            form.tools method="post" action=(page) id=(FORM_ID) {
                 (call.hidden_fields(action))
                 input type="hidden" name=(CONFIRMED_FIELD) value="yes";
                 @for (name, value) in self.fields { input type="hidden" name=(name) value=(value); }

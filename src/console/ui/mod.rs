@@ -4,6 +4,7 @@
 //! layout, menu         the frame of every page, and its side navigation
 //! navigation           tabs and links
 //! forms, confirm       forms and buttons; the confirmation page
+//! dependent_keys       the API keys that a deletion suspends
 //! edit_conflict        optimistic concurrency for forms
 //! permission_form      the fields that grant permissions
 //! listing              paginated lists
@@ -17,6 +18,7 @@
 
 pub(crate) mod chart;
 pub(crate) mod confirm;
+pub(crate) mod dependent_keys;
 pub(crate) mod edit_conflict;
 pub(crate) mod format;
 pub(crate) mod forms;

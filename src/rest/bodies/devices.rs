@@ -30,3 +30,17 @@ pub(crate) struct Device {
     /// The full JID of its session, while it is connected.
     pub session: Option<String>,
 }
+
+/// What signing a user out has ended.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct SignOutCounts {
+    /// XMPP sessions, including disconnected ones that could have been resumed.
+    pub sessions: usize,
+    /// Devices, with their tokens.
+    pub devices: usize,
+    /// Login tokens and app passwords.
+    pub login_tokens: usize,
+    /// Logins at the admin console.
+    pub console_logins: usize,
+}

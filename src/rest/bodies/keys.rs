@@ -85,7 +85,8 @@ pub(crate) struct ApiKey {
     pub used: Option<DateTime>,
     /// The delegated administrator who owns the key; null if an administrator does.
     pub assistant: Option<String>,
-    /// Whether the key is suspended because a delegated administrator who holds it is locked out, or has lost their role.
+    /// Whether the key is suspended because its maker was deleted, or a delegated administrator who holds it is locked out
+    /// or has lost their role.
     pub paused: bool,
     /// Why the key is suspended, and how to resume it. Absent if it is not.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -5,7 +5,7 @@ use std::time::Duration;
 use hearth_base::clock::Timestamp;
 use hearth_base::secrets::Secret;
 use hearth_service::Invalid;
-use hearth_service::api_keys::suspension;
+use hearth_service::api_keys::{DependentKeys, suspension};
 use hearth_service::patch::KeyDocument;
 use hearth_state::Exceeded;
 use hearth_state::keys::{JwtBinding, Key};
@@ -33,14 +33,17 @@ fn item(Path(name): Path<KeyName>) -> Item {
 struct Revocation {
     /// Also revoke the keys, webhooks, jobs and login tokens that the key has issued.
     revoke_issued: bool,
+    /// Do not suspend the API keys that the key has made.
+    keep_keys: bool,
 }
 
 /// List the API keys.
 ///
 /// Secrets are not included. `used` is the time of last use, accurate to five minutes. `assistant` is the delegated
 /// administrator who holds the secret, if any. Such a key loses any permission that its holder loses, and is `paused`
-/// while the holder is locked, or after their role has ended. Only a takeover frees it from them. `issuedBy` is who
-/// created the key, or last rotated it, took it over or gave it further scopes.
+/// while the holder is locked, or after their role has ended. Only a takeover frees it from them. A key is also
+/// `paused` once an administrator or a key that made it is deleted. `issuedBy` is who created the key, or last rotated it,
+/// took it over or gave it further scopes.
 #[endpoint(GET "/hearth/v1/keys", KEYS, key("name"))]
 async fn list(call: &Call) -> Result<JsonListing<ApiKeys>> {
     let state = call.state().await?;
@@ -199,9 +202,12 @@ async fn patch(
 
 /// Delete an API key.
 ///
-/// The key is revoked immediately on all nodes. Its webhooks are suspended and its jobs stop. The keys and login tokens
-/// that it issued stay valid, unless `revokeIssued` is set. That also deletes its webhooks, and closes the sessions
-/// that logged in with its tokens. The calling key must have all permissions of each key that is deleted.
+/// The key is revoked immediately on all nodes. Its webhooks are suspended and its jobs stop. The keys that it has made,
+/// also through other keys, are suspended until a takeover, and the `Warning` header names them. Its login tokens stay
+/// valid, unless it was suspended.
+///
+/// `revokeIssued` deletes those keys and its webhooks instead, revokes its tokens, and closes the sessions that logged in
+/// with them. The calling key must have all permissions of each key that is deleted.
 ///
 /// # Errors
 /// - `KeyNotFound`
@@ -211,12 +217,21 @@ async fn delete(
     Path(name): Path<KeyName>,
     Query(query): Query<Revocation>,
 ) -> Result<Done> {
+    if query.revoke_issued && query.keep_keys {
+        let message = "revokeIssued and keepKeys contradict each other; set only one";
+        return Err(IllegalArgument.with(message, &*name));
+    }
+
+    let before = call.service.local_for(&call.caller);
     let keys = &call.service.api_keys;
+    let dependents = DependentKeys::keep_if(query.keep_keys);
     let deleted = match query.revoke_issued {
         true => keys.delete_key_and_issued(&call.caller, &name).await,
-        false => keys.delete_key(&call.caller, &name).await,
+        false => keys.delete_key(&call.caller, &name, dependents).await,
     };
     deleted.reword(|error| key_error(error, &name))?;
+
+    call.warn_of_suspended_keys(&before);
     Ok(Done)
 }
 
@@ -249,8 +264,8 @@ async fn rotate(
 
 /// Take over an API key as an administrator.
 ///
-/// Frees the key from the delegated administrators who hold it, so that it no longer depends on their accounts. A
-/// suspended key works again. **They may still know its secret**, so rotate it unless you trust them. API keys, delegated
+/// Frees the key from the accounts and keys that have made it or hold it, so that it depends only on the caller. A
+/// suspended key works again; the keys that it has made need their own takeover. **They may still know its secret**, so rotate it unless you trust them. API keys, delegated
 /// administrators and administrators with limits get 403.
 ///
 /// # Errors

@@ -4,6 +4,7 @@ use hearth_service::backup::Download;
 use hearth_service::users::erasure::UserDataCounts;
 
 use super::prelude::*;
+use super::users::KeyRetention;
 use crate::bodies::privacy::PersonalDataCounts;
 
 #[derive(Parameters)]
@@ -56,11 +57,22 @@ async fn erase(
     call: &Call,
     Path(user): Path<LocalUser>,
     Query(query): Query<Erasure>,
+    Query(keys): Query<KeyRetention>,
 ) -> Result<Json<PersonalDataCounts>> {
+    let before = call.service.local_for(&call.caller);
     let (users, name) = (&call.service.users, user.name.clone());
     let on_progress = || call.deadline.extend();
-    let erased = users.erase_user(&call.caller, name, query.messages.0, on_progress);
-    Ok(Json(describe(&erased.await.reword(user.missing())?)))
+    let erased = users.erase_user(
+        &call.caller,
+        name,
+        query.messages.0,
+        keys.choice(),
+        on_progress,
+    );
+    let erased = erased.await.reword(user.missing())?;
+
+    call.warn_of_suspended_keys(&before);
+    Ok(Json(describe(&erased)))
 }
 
 fn describe(data: &UserDataCounts) -> PersonalDataCounts {

@@ -6,6 +6,7 @@ use uuid::Uuid;
 
 use super::prelude::*;
 use super::rooms::lookup::JidOrName;
+use crate::bodies::devices::SignOutCounts;
 use crate::entities::{Date, Session, Sessions, SessionsCount};
 
 /// List client sessions.
@@ -50,6 +51,26 @@ async fn kick(call: &Call, Path(name): Path<Username>) -> Result<Done> {
         call.service.sessions.kick_user(&call.caller, name).await?;
     }
     Ok(Done)
+}
+
+/// Sign a user out everywhere.
+///
+/// Closes the user's sessions, and revokes their devices, login tokens, app passwords and console logins, on all nodes.
+/// Returns how many of each have ended. Clients that know the password can log in again.
+///
+/// # Errors
+/// - `UserNotFound`
+#[endpoint(POST "/hearth/v1/users/{username}/sign-out", SESSIONS)]
+async fn sign_out(call: &Call, Path(user): Path<LocalUser>) -> Result<Json<SignOutCounts>> {
+    let ended = call.service.sessions.sign_out(&call.caller, &user.name);
+    let ended = ended.await.reword(user.missing())?;
+
+    Ok(Json(SignOutCounts {
+        sessions: ended.sessions,
+        devices: ended.devices,
+        login_tokens: ended.login_tokens,
+        console_logins: ended.console_logins,
+    }))
 }
 
 /// Close one session by its full JID.

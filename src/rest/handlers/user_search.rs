@@ -6,6 +6,7 @@ use std::borrow::Cow;
 use hearth_base::jid::Localpart;
 use hearth_base::scopes::Area;
 use hearth_service::patch::UserDocument;
+use hearth_service::sessions::sign_out::has_new_password;
 use hearth_service::users::lookup::SearchTerms;
 use hearth_state::State;
 use hearth_state::users::User;
@@ -19,6 +20,12 @@ use crate::entities::{Date, People, Person, UserProperties};
 struct Search {
     /// Only users with this in their name or email address.
     search: String,
+}
+
+#[derive(Parameters)]
+struct PasswordChange {
+    /// If the patch sets a new password, also sign the user out everywhere.
+    sign_out: Flag,
 }
 
 #[derive(Parameters)]
@@ -80,6 +87,7 @@ async fn get(call: &Call, Path(user): Path<LocalUser>) -> Result<Encoded<Person<
 async fn patch(
     call: &Call,
     Path(user): Path<LocalUser>,
+    Query(query): Query<PasswordChange>,
     body: PatchBody<UserDocument>,
 ) -> Result<Done> {
     let lists = [("properties", "properties", None)];
@@ -92,13 +100,38 @@ async fn patch(
         ))
     });
     let body = body.await?;
+    let before = match query.sign_out.0 {
+        true => Some(call.service.read_for(&call.caller).await?),
+        false => None,
+    };
 
     let patched = call
         .service
         .patches
         .patch_user(&call.caller, &user.name, &body);
     patched.await.reword(user.missing())?;
+
+    if let Some(before) = before {
+        end_old_password(call, &before, &user.name).await;
+    }
     Ok(Done)
+}
+
+/// A failure is a warning, because a retry would find the password unchanged.
+async fn end_old_password(call: &Call, before: &State, user: &Localpart) {
+    // The line of a job is executed later, so its effect is not known yet.
+    let after = call.service.local_for(&call.caller);
+    if call.caller.recorder.is_none() && !has_new_password(before, &after, user) {
+        call.headers.warn("signOut has no effect without a new password; `hearth user sign-out` signs the user out anyway");
+        return;
+    }
+
+    let sessions = &call.service.sessions;
+    if let Err(error) = sessions.sign_out_after_password(&call.caller, user).await {
+        call.headers.warn(&format!(
+            "the password was changed, but signing out has failed, so run `hearth user sign-out`: {error}"
+        ));
+    }
 }
 
 fn may_see_presence(call: &Call) -> bool {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
 use hearth_service::Invalid;
+use hearth_service::api_keys::DependentKeys;
 use hearth_service::users::Account;
 use hearth_state::users::User as Stored;
 
@@ -37,6 +38,18 @@ impl Extract for Option<NewUsers> {
 
     fn extract(call: &Call) -> Result<Self> {
         call.decode(NewUsers::decode)
+    }
+}
+
+#[derive(Parameters)]
+pub(super) struct KeyRetention {
+    /// Do not suspend the API keys that the user has made. Only for administrators without limits.
+    keep_keys: Flag,
+}
+
+impl KeyRetention {
+    pub(super) fn choice(&self) -> DependentKeys {
+        DependentKeys::keep_if(self.keep_keys.0)
     }
 }
 
@@ -249,16 +262,24 @@ async fn rename(call: &Call, path: Username, account: Account) -> Result<Done> {
 ///
 /// Closes the user's sessions and removes the user from all groups, rosters and rooms, and from the administrators.
 /// Rooms that had no other owner pass to the first administrator. Other users keep the messages that they received. A
-/// later account with the same name inherits nothing.
+/// later account with the same name inherits nothing. The API keys that the user has made are suspended until a
+/// takeover, and the `Warning` header names them.
 ///
 /// # Errors
 /// - `UserNotFound`
 /// - `NotAllowed`: the LDAP directory manages the user.
 #[endpoint(DELETE "/plugins/restapi/v1/users/{username}", USERS, version(item), can_lock_out)]
-async fn delete(call: &Call, Path(user): Path<LocalUser>) -> Result<Done> {
+async fn delete(
+    call: &Call,
+    Path(user): Path<LocalUser>,
+    Query(keys): Query<KeyRetention>,
+) -> Result<Done> {
+    let before = call.service.local_for(&call.caller);
     let users = &call.service.users;
-    let deleted = users.delete_user(&call.caller, user.name.clone());
+    let deleted = users.delete_user_with(&call.caller, user.name.clone(), keys.choice());
     deleted.await.reword(user.missing())?;
+
+    call.warn_of_suspended_keys(&before);
     Ok(Done)
 }
 

@@ -2,6 +2,7 @@
 
 use hearth_base::jid::Localpart;
 use hearth_base::scopes::Area;
+use hearth_service::api_keys::suspension_notice;
 use hearth_service::names::{Directory, Named, StoredNames};
 use hearth_state::State;
 
@@ -24,6 +25,14 @@ impl Headers {
 }
 
 impl Call {
+    /// Names the API keys that this request has suspended. `before` is this node's state before its write.
+    pub(crate) fn warn_of_suspended_keys(&self, before: &State) {
+        let after = self.service.local_for(&self.caller);
+        if let Some(notice) = suspension_notice(&self.caller, before, &after) {
+            self.headers.warn(&notice);
+        }
+    }
+
     /// Warns of each of these query parameters that the request has. `reason` says why they have no effect.
     pub(crate) fn warn_of_unused(&self, parameters: &[&str], reason: &str) {
         for name in parameters

@@ -1,12 +1,13 @@
 //! API keys: scoped, expiring secrets that grant a subset of the administrator permissions.
 
+mod dependents;
 mod usage;
 
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use data_encoding::HEXLOWER;
+use hearth_base::addresses::ClientAddress;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
@@ -15,10 +16,13 @@ use hearth_state::keys::{Command as Change, Digest, JwtBinding, Key, NewJwtKey};
 use hearth_state::permissions::Permissions;
 use hearth_state::{Authority, Command, Refusal, State};
 
+pub(crate) use self::dependents::deletion_obstacle;
+pub use self::dependents::{DependentKeys, suspension_notice};
 use crate::Backend;
 use crate::NamedKey;
 use crate::auth::permissions::{check, describe};
 use crate::backend::Request;
+use crate::backend::external_keys::NewCredential;
 use crate::properties::checks;
 use crate::{AuditText, Caller, Invalid, ServiceError, oidc_settings};
 
@@ -62,13 +66,13 @@ impl ApiKeyManager {
         let create = Change::Create {
             name: name.to_owned(),
             permissions,
-            secret: Digest::of(secret.expose()),
+            secret: Digest::of(secret.proposed().expose()),
             by: delegated_admin(caller),
         };
         self.backend
             .execute(Request::audited(caller, text, Command::Keys(create)))
             .await?;
-        Ok(secret)
+        Ok(self.issued_secret(name, secret))
     }
 
     /// Creates a key that has no secret, and is used with JWTs of this issuer, subject and audience.
@@ -153,7 +157,7 @@ impl ApiKeyManager {
         let overlap = i64::try_from(overlap.as_millis()).unwrap_or_default();
         let rotate = Change::Rotate {
             name: name.to_owned(),
-            secret: Digest::of(secret.expose()),
+            secret: Digest::of(secret.proposed().expose()),
             until: Timestamp(Timestamp::now().millis().saturating_add(overlap)),
             by: delegated_admin(caller),
         };
@@ -161,10 +165,10 @@ impl ApiKeyManager {
         self.backend
             .execute(Request::audited(caller, text, Command::Keys(rotate)))
             .await?;
-        Ok(secret)
+        Ok(self.issued_secret(name, secret))
     }
 
-    /// Frees a key from the delegated administrators who hold it, and ends its suspension.
+    /// Frees a key from the accounts and keys that it depends on, and ends its suspension.
     ///
     /// # Errors
     /// There is no such key, or the caller is no administrator.
@@ -191,11 +195,26 @@ impl ApiKeyManager {
             .await
     }
 
+    /// Deletes a key, and suspends or keeps the keys that it has made.
+    ///
     /// # Errors
     /// There is no such key.
-    pub async fn delete_key(&self, caller: &Caller, name: &str) -> Result<(), ServiceError> {
-        let text = AuditText::new(format!("deleted API key {name}"));
-        let delete = Command::Keys(Change::Delete(name.to_owned()));
+    pub async fn delete_key(
+        &self,
+        caller: &Caller,
+        name: &str,
+        dependents: DependentKeys,
+    ) -> Result<(), ServiceError> {
+        let summary = format!("deleted API key {name}");
+        let (text, delete) = match dependents.needs_keeping(&self.backend.local_for(caller)) {
+            true => (
+                AuditText::with_details(summary, "kept the API keys that depended on it"),
+                Change::DeleteKeepingKeys(name.to_owned()),
+            ),
+            false => (AuditText::new(summary), Change::Delete(name.to_owned())),
+        };
+
+        let delete = Command::Keys(delete);
         self.backend
             .execute(Request::audited(caller, text, delete))
             .await
@@ -220,11 +239,16 @@ impl ApiKeyManager {
     }
 
     /// The key with this secret, if it can be used now and from this address.
-    pub fn verify_key(&self, state: &State, offered: &str, from: IpAddr) -> Option<NamedKey> {
+    pub fn verify_key(
+        &self,
+        state: &State,
+        offered: &str,
+        from: ClientAddress,
+    ) -> Option<NamedKey> {
         let (name, _) = offered.strip_prefix(PREFIX)?.split_once('_')?;
         let (key, now) = (state.keys.get(name)?, Timestamp::now());
-        let is_usable = !key.is_paused && key.permissions.is_valid(now, from);
-        let is_valid = is_usable && key.accepts(&Digest::of(offered), now);
+        let is_accepted = !key.is_paused && key.accepts(&Digest::of(offered), now);
+        let is_valid = is_accepted && self.backend.allows_use(&key.permissions, from);
         is_valid.then(|| (name.to_owned(), Arc::clone(key)))
     }
 
@@ -239,10 +263,17 @@ impl ApiKeyManager {
         self.backend.cluster.spend(name, quota).await
     }
 
-    fn new_key_secret(&self, caller: &Caller, name: &str) -> Result<Secret, ServiceError> {
-        let secret_bytes = self.backend.secret_bytes(caller, b"API key")?;
-        let text = format!("{PREFIX}{name}_{}", HEXLOWER.encode(&secret_bytes));
-        Ok(Secret::new(text))
+    fn new_key_secret(&self, caller: &Caller, name: &str) -> Result<NewCredential, ServiceError> {
+        let encode = |bytes: &[u8]| format!("{PREFIX}{name}_{}", HEXLOWER.encode(bytes));
+        self.backend.new_credential(caller, b"API key", encode)
+    }
+
+    fn issued_secret(&self, name: &str, secret: NewCredential) -> Secret {
+        let state = self.backend.local();
+        let key = state.keys.get(name);
+        let now = Timestamp::now();
+        secret
+            .issued(|secret| key.is_some_and(|key| key.accepts(&Digest::of(secret.expose()), now)))
     }
 }
 
@@ -255,7 +286,7 @@ pub fn suspension(name: &str, key: &Key) -> Option<String> {
             "the key is suspended while its holder {holder} is locked out; an administrator can resume it with {takeover}"
         ),
         (true, _) => format!(
-            "the key is suspended because a user who knows its secret was locked out or has lost their role; an administrator can resume it with {takeover}"
+            "the key is suspended because a user or a key that can know its secret was deleted, was locked out or has lost their role; an administrator can resume it with {takeover}"
         ),
         _ if !key.permissions.is_expired(Timestamp::now()) => return None,
         (false, Some(holder)) => format!(

@@ -3,10 +3,10 @@
 //! Every XMPP login does a linearizable read, so an account, password or lockout that another node
 //! has just acknowledged applies here too.
 
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hearth_base::addresses::ClientAddress;
 use hearth_base::clock::Timestamp;
 use hearth_base::ids::random_bytes;
 use hearth_base::jid::Localpart;
@@ -144,10 +144,9 @@ impl AuthManager {
         }
 
         let user = Localpart::parse(name).ok();
-        let now = Timestamp::now();
         let tokens = user
             .iter()
-            .flat_map(|user| state.login_tokens.of(user, now))
+            .flat_map(|user| crate::login_tokens::usable(&state, user))
             .filter_map(|token| Some((token.id, token.verifier.credential(hash)?.clone())));
         Ok(ScramCredentials {
             account,
@@ -205,7 +204,7 @@ impl AuthManager {
     pub async fn verify_user(
         &self,
         (name, password): (&str, Secret),
-        address: IpAddr,
+        address: ClientAddress,
         via: &'static str,
     ) -> Result<Result<PasswordCheck, Throttled>, ServiceError> {
         let state = self.backend.read().await?;

@@ -5,7 +5,6 @@
 
 use std::sync::Arc;
 
-use hearth_base::clock::Timestamp;
 use hearth_base::jid::Localpart;
 use hearth_state::users::User;
 use hearth_state::{Refusal, State};
@@ -44,8 +43,8 @@ impl ProvedSecret {
         match self {
             Self::Password => false,
             Self::LoginToken(id) => {
-                let mut tokens = state.login_tokens.of(name, Timestamp::now());
-                !tokens.any(|token| token.id == id)
+                let tokens = crate::login_tokens::usable(state, name);
+                !tokens.iter().any(|token| token.id == id)
             }
             Self::FastToken { device, number } => {
                 let Some(device) = state.devices.get(name, device) else {

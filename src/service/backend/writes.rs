@@ -63,8 +63,12 @@ impl Backend {
 
         let needs_cleanup = matches!(
             proposal.command,
-            Command::Users(users::Command::Delete(_))
-                | Command::Keys(keys::Command::DeleteWithIssued(_))
+            Command::Users(users::Command::Delete(_) | users::Command::DeleteKeepingKeys(_))
+                | Command::Keys(
+                    keys::Command::Delete(_)
+                        | keys::Command::DeleteKeepingKeys(_)
+                        | keys::Command::DeleteWithIssued(_)
+                )
         );
 
         // Only an atomic change is checked for a lockout when it is applied, and yields the states directly around it.

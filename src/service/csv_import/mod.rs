@@ -22,6 +22,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Caller, Invalid, ServiceError};
 use crate::Backend;
+use crate::api_keys::deletion_obstacle;
 use crate::auth::AuthManager;
 use crate::caller::CommandRecorder;
 use crate::groups::GroupManager;
@@ -500,9 +501,14 @@ impl CsvImporter {
         name: Localpart,
         policy: AbsentUserPolicy,
     ) -> Result<(), ServiceError> {
-        match policy {
-            AbsentUserPolicy::Lock => self.auth.lock_user(caller, name).await,
-            _ => self.users.delete_user(caller, name).await,
+        if matches!(policy, AbsentUserPolicy::Lock) {
+            return self.auth.lock_user(caller, name).await;
+        }
+
+        // Nobody has named this account, which may be that of a former administrator.
+        match deletion_obstacle(&self.backend.local_for(caller), &name) {
+            Some(reason) => Err(Invalid::Request(reason).into()),
+            None => self.users.delete_user(caller, name).await,
         }
     }
 

@@ -8,6 +8,7 @@
 //!   leader. [`removal_guard`] holds back mass changes, and [`summary`] is the result.
 //! - [`conditional`] keeps syncs on different nodes from writing the same change twice.
 //! - [`presumed`] keeps bans and deny rules in force while memberships are unknown.
+//! - [`leavers`] reports the deletions that wait for a takeover of API keys.
 //! - [`attempt`] remembers how the last sync ended.
 //! - [`logins`] verifies passwords against the directory, on the client's node.
 //! - [`role_holders`] looks up those who get a role before they are synced.
@@ -24,6 +25,7 @@ mod draft;
 mod group_identity;
 mod groups;
 mod identity;
+mod leavers;
 mod logins;
 mod presets;
 mod presumed;
@@ -50,6 +52,7 @@ use hearth_base::clock;
 use hearth_base::sync::Mutex;
 pub use hearth_ldap::Security;
 use hearth_ldap::{Connection, LdapError, Server};
+pub(crate) use leavers::keys_warning;
 pub use presets::{PRESETS, Preset};
 use rustls::ClientConfig;
 use settings::Settings;

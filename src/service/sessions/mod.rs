@@ -3,11 +3,13 @@
 //! ```text
 //! connections   the lifecycle of a session in the replicated state
 //! greetings     the message of the day and the welcome message
+//! sign_out      ends the sessions of a user together with their devices, tokens and console logins
 //! software      the name of a session's client
 //! ```
 
 pub(crate) mod connections;
 pub mod greetings;
+pub mod sign_out;
 pub mod software;
 
 use std::sync::Arc;

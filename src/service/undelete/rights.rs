@@ -57,7 +57,7 @@ fn permissions(backup: &State, domain: &Domain, name: &Localpart) -> Vec<String>
 
 fn credentials(backup: &State, name: &Localpart) -> Vec<String> {
     let keys = backup.keys.iter().filter(|(_, key)| {
-        key.holders()
+        key.accounts()
             .chain(&key.permissions.account)
             .any(|user| user == name)
     });

@@ -24,6 +24,7 @@ use hearth_state::{Command, Refusal, State};
 
 use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;
+use crate::api_keys::DependentKeys;
 use crate::archive::ArchiveManager;
 use crate::audit::rename_text;
 use crate::backend::{Request, passwords};
@@ -222,7 +223,7 @@ impl UserManager {
             .await
     }
 
-    /// Deletes an account with all its data.
+    /// Deletes an account with all its data, and suspends the API keys that depend on it.
     ///
     /// # Errors
     /// [`Refusal::UserNotFound`], or the cluster is unavailable.
@@ -231,13 +232,48 @@ impl UserManager {
         caller: &Caller,
         username: Localpart,
     ) -> Result<(), ServiceError> {
-        let text = AuditText::with_details(
-            format!("deleted user {username}"),
-            format!("full jid was {}", self.backend.jid(&username)),
-        );
-        let command = Command::Users(User::Delete(username));
+        self.delete_user_with(caller, username, DependentKeys::Suspend)
+            .await
+    }
+
+    /// Like [`Self::delete_user`], with a choice about the keys.
+    ///
+    /// # Errors
+    /// As [`Self::delete_user`], or a caller with limits asks to keep the keys.
+    pub async fn delete_user_with(
+        &self,
+        caller: &Caller,
+        username: Localpart,
+        keys: DependentKeys,
+    ) -> Result<(), ServiceError> {
+        let summary = format!("deleted user {username}");
+        self.delete_audited(caller, username, keys, summary, &[])
+            .await
+    }
+
+    /// Deletes an account, with this summary and these further details in the audit log.
+    async fn delete_audited(
+        &self,
+        caller: &Caller,
+        username: Localpart,
+        keys: DependentKeys,
+        summary: String,
+        more_details: &[String],
+    ) -> Result<(), ServiceError> {
+        let mut details = vec![format!("full jid was {}", self.backend.jid(&username))];
+        details.extend_from_slice(more_details);
+
+        let delete = match keys.needs_keeping(&self.backend.local_for(caller)) {
+            true => {
+                details.push("kept the API keys that depended on it".to_owned());
+                User::DeleteKeepingKeys(username)
+            }
+            false => User::Delete(username),
+        };
+
+        let text = AuditText::with_details(summary, details);
         self.backend
-            .execute(Request::audited(caller, text, command))
+            .execute(Request::audited(caller, text, Command::Users(delete)))
             .await
     }
 

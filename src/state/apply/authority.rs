@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 use crate::issuer::{Issuer, Provenance};
 use crate::permissions::Permissions;
 use crate::{
-    Command, Context, FormatRules, Lookup, ReadSet, Refusal, files, groups, identities, keys,
-    lockouts, messages, properties, rooms, sessions, users, webhooks,
+    Command, Context, FormatRules, Lookup, ReadSet, Refusal, devices, files, groups, identities,
+    keys, lockouts, messages, properties, rooms, sessions, users, webhooks,
 };
 
 /// Properties that control API access or protect passwords, including all keys below them. Only
@@ -373,8 +373,10 @@ fn accounts(cx: &Context, command: &Command) -> Vec<Localpart> {
         Command::Users(
             users::Command::Update { username: name, .. }
             | users::Command::Delete(name)
+            | users::Command::DeleteKeepingKeys(name)
             | users::Command::UpgradeHash(users::HashUpgrade { username: name, .. }),
         )
+        | Command::Devices(devices::Command::SignOut(name))
         | Command::Identities(identities::Command::Unbind(name))
         | Command::Lockouts(lockouts::Command::Lock(name) | lockouts::Command::Unlock(name)) => {
             vec![name.clone()]
@@ -423,6 +425,7 @@ fn is_guarded(command: &Command, rules: FormatRules) -> bool {
     let command = match command {
         Command::Properties(command) => command,
         Command::Undeletions(_)
+        | Command::Users(users::Command::DeleteKeepingKeys(_))
         | Command::Keys(keys::Command::TakeOver(_))
         | Command::Webhooks(
             webhooks::Command::TakeOver(_) | webhooks::Command::TakeOverWithin(_),
@@ -517,9 +520,11 @@ fn granted_permissions(command: &Command) -> Option<&Permissions> {
 
 /// The lookup of the existing API keys whose permissions the caller must have.
 fn changed_keys(command: &Command, rules: FormatRules) -> Option<Lookup> {
-    use keys::Command::{Delete, DeleteWithIssued, Rotate, Update};
+    use keys::Command::{Delete, DeleteKeepingKeys, DeleteWithIssued, Rotate, Update};
     match command {
-        Command::Keys(Rotate { name, .. }) => Some(Lookup::Key(name.clone())),
+        Command::Keys(Rotate { name, .. } | DeleteKeepingKeys(name)) => {
+            Some(Lookup::Key(name.clone()))
+        }
         Command::Keys(Update { name, .. } | Delete(name)) if rules.protects_stronger_keys() => {
             Some(Lookup::Key(name.clone()))
         }

@@ -19,6 +19,7 @@ use crate::CollectionId::{
 use crate::audit::NewEntry;
 use crate::blocks::Filtering;
 use crate::changes::{AffectedRosters, ChangeSet};
+use crate::communication_rules::OccupantCheck;
 use crate::devices::DeviceLogin;
 use crate::federation::Outbound;
 use crate::groups::{self, PresumedGroup};
@@ -276,6 +277,8 @@ pub enum Effect {
         user: Localpart,
         avatar: Option<Arc<str>>,
     },
+    /// The node that restricted who may read this user's vCard is deleted. From format 8 on.
+    RestrictedProfileDeleted(Localpart),
     /// A room's avatar has been changed or removed.
     RoomAvatarChanged(Address),
     RoomEnded(Address),
@@ -299,7 +302,7 @@ pub enum Effect {
     },
     /// The command was executed, and the audit log gets its entry.
     Audited(Box<NewEntry>),
-    /// A user's sessions and console logins end, forcing a new login.
+    /// A user's sessions and console logins end, forcing a new login. From format 8 on, their login tokens do too.
     UserLoggedOut(Localpart),
     /// The LDAP directory has locked or unlocked an account.
     DirectoryLockChanged {
@@ -330,6 +333,17 @@ pub enum Effect {
     MembershipsUnknown(PresumedGroup, Vec<BareJid>),
     /// A directory sync has stored whether these users are members.
     MembershipsKnown(PresumedGroup, Vec<BareJid>),
+    /// No sync has stored yet whether these users are in these directory groups. From format 8 on.
+    UsersUngrouped {
+        users: Vec<BareJid>,
+        groups: Vec<Arc<str>>,
+    },
+    /// The transaction ends with an [`Effect::OccupantCheckDue`]. From format 8 on.
+    CommunicationRulesChanged,
+    /// The entry has changed whom the communication rules deny. From format 8 on.
+    OccupantCheckDue(Box<OccupantCheck>),
+    /// This account is about to be deleted, and no API key is to depend on it any more. From format 8 on.
+    KeysKept(Localpart),
     KeyDeleted(String),
     /// A key is about to be deleted with what it has issued: its webhooks and its jobs end.
     KeyRevoked(String),
@@ -429,8 +443,8 @@ impl Effect {
                 Messages,
             ],
             Self::UserUnlocked(_) => &[Keys, Audit],
-            Self::PermissionsGranted { .. } => &[Keys],
-            Self::UserLoggedOut(_) => &[Sessions, Logins, Identities],
+            Self::PermissionsGranted { .. } | Self::KeysKept(_) => &[Keys],
+            Self::UserLoggedOut(_) => &[Sessions, Logins, Identities, LoginTokens],
             Self::DirectoryLockChanged { .. } => &[Lockouts],
             Self::PasswordChanged(_) => &[
                 Logins,
@@ -470,6 +484,8 @@ impl Effect {
             ],
             Self::SessionsRegrouped { .. }
             | Self::RoomsInherited { .. }
+            | Self::UsersUngrouped { .. }
+            | Self::OccupantCheckDue(_)
             | Self::RoomMessageSent { .. }
             | Self::RoomMessageErased { .. }
             | Self::RoomMessagesRetracted { .. }
@@ -503,7 +519,9 @@ impl Effect {
             Self::ServiceNeeded { .. } => &[Services],
             Self::ItemsRevised { .. } => &[PubSub],
             Self::RoomEnded(_) => &[PubSub, SharedBookmarks],
-            Self::AvatarChanged { .. } | Self::VcardSynced { .. } => &[Vcards],
+            Self::AvatarChanged { .. }
+            | Self::VcardSynced { .. }
+            | Self::RestrictedProfileDeleted(_) => &[Vcards],
             Self::MessageOffered(_) => &[Blocks],
             Self::FilterNeedsContact(_) => &[Rosters],
             Self::FilterNeedsGroups(_) => &[Groups],
@@ -533,9 +551,9 @@ impl Effect {
             Self::Audited(_) | Self::Journaled(_) => &[Audit],
             Self::UsersCreated(_) | Self::FullNamesChanged(_) => &[Groups],
             Self::PublicGroupsSeen(_) => &[Rosters],
-            Self::MembershipsUnknown(..) | Self::MembershipsKnown(..) => {
-                &[CommunicationRules, Rooms]
-            }
+            Self::MembershipsUnknown(..) => &[CommunicationRules, Rooms, Groups],
+            Self::MembershipsKnown(..) => &[CommunicationRules, Rooms],
+            Self::CommunicationRulesChanged => &[],
             Self::Touched(_) => &[Changes],
             Self::JobProgressed(_) => &[Jobs],
             Self::KeyDeleted(_) | Self::KeyRevoked(_) => &[Jobs, Webhooks],

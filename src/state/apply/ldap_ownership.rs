@@ -55,7 +55,7 @@ pub(crate) fn check(command: &Command, reads: &ReadSet) -> Result<(), Refusal> {
 fn account(command: &Command) -> Option<&Localpart> {
     match command {
         Command::Users(Users::Update { username, .. } | Users::Rename { from: username, .. })
-        | Command::Users(Users::Delete(username))
+        | Command::Users(Users::Delete(username) | Users::DeleteKeepingKeys(username))
         | Command::Vcards(
             Vcards::Set { username, .. }
             | Vcards::Delete(username)
@@ -70,7 +70,9 @@ fn account(command: &Command) -> Option<&Localpart> {
 fn is_owned(command: &Command, user: &User, entry: &Entry) -> bool {
     match command {
         Command::Users(Users::Update { changes, .. }) => changes_owned_fields(changes, user),
-        Command::Users(Users::Delete(_)) => entry.missing_since.is_none(),
+        Command::Users(Users::Delete(_) | Users::DeleteKeepingKeys(_)) => {
+            entry.missing_since.is_none()
+        }
         Command::Vcards(Vcards::SetWithItems(new)) if new.vcard.keeps_rest() => {
             entry.photo.is_some()
         }

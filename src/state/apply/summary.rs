@@ -90,6 +90,7 @@ fn sender(command: &Command) -> Option<String> {
         Command::Private(private::Command::SetWithItems(split)) => &split.username,
         Command::Devices(devices::Command::LogIn(visit)) => &visit.user,
         Command::Devices(devices::Command::End(ending)) => &ending.user,
+        Command::Devices(devices::Command::SignOut(user)) => user,
         Command::Files(files::Command::Add(upload)) => &upload.file.owner.name(),
         Command::Atomic(atomic::Command::Apply(change)) => {
             &change.requests.first()?.audit.as_ref()?.username

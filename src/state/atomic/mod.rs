@@ -59,8 +59,11 @@ pub fn ends_access(command: &crate::Command) -> bool {
     use crate::Command::{Lockouts, Users};
     matches!(
         command,
-        Users(users::Command::Delete(_) | users::Command::SetDelegation(_))
-            | Lockouts(lockouts::Command::Lock(_))
+        Users(
+            users::Command::Delete(_)
+                | users::Command::DeleteKeepingKeys(_)
+                | users::Command::SetDelegation(_)
+        ) | Lockouts(lockouts::Command::Lock(_))
     )
 }
 

@@ -2,9 +2,9 @@
 
 use hearth_base::jid::{BareJid, Domain};
 
-use super::Cost;
 use super::messages::from_server;
 use super::sizes::{ENVELOPE_BYTES, text_len};
+use super::{Cost, rooms};
 use crate::affiliations::Affiliate;
 use crate::undeletions::{self, Link};
 use crate::{Collection, Lookup, LookupResult, State, blocks, groups, rosters, users};
@@ -38,9 +38,17 @@ pub(super) fn users(command: &users::Command, size: usize, domain: &Domain, stat
             let contacts = state.rosters.of(from).map(|(jid, _)| weight(jid));
             Cost::work(PER_REFERENCE * contacts.sum::<usize>())
         }
-        Import(_) | SyncFromDirectory(_) | MarkMissing(_) => Cost::bulk(size),
+        SyncFromDirectory(batch) => {
+            let new = batch
+                .users
+                .iter()
+                .filter(|one| !state.users.contains(&one.username));
+            Cost::bulk(size) + rooms::presumptions(new.count(), state)
+        }
+        Import(_) | MarkMissing(_) => Cost::bulk(size),
         // What a deleted account leaves behind is removed in slices: see `state::cleanups`.
         Delete(_)
+        | DeleteKeepingKeys(_)
         | Update { .. }
         | UpgradeHash(_)
         | SetDelegation(_)

@@ -29,6 +29,7 @@ fn token() -> impl Strategy<Value = Token> {
         binding: signed,
         expires_at: Timestamp(expires),
         count: None,
+        key: None,
     })
 }
 
@@ -63,6 +64,7 @@ pub fn command() -> BoxedStrategy<Command> {
             Command::LogIn(SessionlessLogin { user, login, session })
         }),
         1 => (user(), option::of(id())).prop_map(|(user, device)| Command::End(DeviceRevocation { user, device })),
+        1 => user().prop_map(Command::SignOut),
     ]
     .boxed()
 }

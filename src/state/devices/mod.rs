@@ -1,8 +1,8 @@
 //! Users' devices: clients that logged in with a user agent id (SASL2, XEP-0388), and the FAST
 //! tokens with which they reconnect without a password (XEP-0484).
 //!
-//! A token is derived from the cluster key and the token's number, which is stored here. So every
-//! node can verify it, and nothing here is secret.
+//! A token is derived from its number, which is stored here, and from a key that the nodes share. So
+//! every node can verify it, and nothing here is secret.
 
 #[cfg(any(test, feature = "testing"))]
 pub mod arbitrary;
@@ -52,6 +52,9 @@ pub struct Token {
     pub expires_at: Timestamp,
     /// The highest count that the client has sent with it. Only releases up to format 2 record one.
     pub count: Option<u32>,
+    /// Identifies the external key that it is derived from. Without one, that is the cluster key.
+    #[serde(with = "Since::<8>")]
+    pub key: Option<u32>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -98,6 +101,9 @@ pub enum Command {
     /// Revokes devices, with their tokens and sessions. Replies with their number.
     #[serde(serialize_with = "Since::<2>::variant")]
     End(DeviceRevocation),
+    /// Revokes all devices of a user, and ends their sessions, login tokens and console logins.
+    #[serde(serialize_with = "Since::<8>::variant")]
+    SignOut(Localpart),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -120,6 +126,7 @@ impl Command {
         match self {
             Self::LogIn(login) => &login.user,
             Self::End(revocation) => &revocation.user,
+            Self::SignOut(user) => user,
         }
     }
 }
@@ -203,6 +210,12 @@ impl Collection for Devices {
                 Ok(Output::default())
             }
             Command::End(revocation) => Ok(self.revoke(revocation)),
+            Command::SignOut(user) => {
+                let logout = Effect::UserLoggedOut(user.clone());
+                let mut output = self.revoke(DeviceRevocation { user, device: None });
+                output.effects.push(logout);
+                Ok(output)
+            }
         }
     }
 

@@ -1,7 +1,8 @@
 //! Binds an API key to the delegated administrators who know its secret.
 //!
 //! The key loses any permission that they lose, and is suspended while they are locked. If their role ends, it stays
-//! suspended until an administrator takes it over. Nothing else frees it from them.
+//! suspended until an administrator takes it over. Only that frees it from them, or the deletion of their account
+//! by an administrator who asks to keep its keys.
 
 use hearth_base::jid::Localpart;
 
@@ -92,6 +93,16 @@ impl Keys {
                 },
             ),
 
+            Effect::KeysKept(user) => self.change_where(
+                |key| key.is_bound_to(user),
+                |key| {
+                    key.rotated_by.retain(|rotator| rotator != user);
+                    // While a key has this holder, only their lockout can have suspended it.
+                    if key.by.take_if(|holder| *holder == *user).is_some() {
+                        key.is_paused = false;
+                    }
+                },
+            ),
             Effect::UserDeleted(user) | Effect::DelegationRevoked(user) => {
                 self.end_held_by(cx, user)
             }

@@ -8,7 +8,7 @@ use hearth_base::clock::Timestamp;
 
 use super::{Key, Keys};
 use crate::issuer::{Issuer, KeyId, Provenance};
-use crate::{Effect, Exceeded, Output, Refusal};
+use crate::{Authority, Context, Effect, Exceeded, Output, Refusal, reach};
 
 /// How many existing keys can know the secret of one key. Each of its login tokens lists them.
 pub(crate) const MAX_ISSUING_KEYS: usize = 16;
@@ -35,7 +35,7 @@ impl Key {
         }
     }
 
-    fn issuing_keys(&self) -> impl Iterator<Item = &KeyId> {
+    pub(super) fn issuing_keys(&self) -> impl Iterator<Item = &KeyId> {
         self.provenance
             .iter()
             .flat_map(|provenance| provenance.keys.iter())
@@ -51,8 +51,15 @@ impl Key {
 
     /// The caller who rotates or extends a key becomes its issuer. Earlier issuing keys are kept, so
     /// that keys cannot escape a revocation by rotating each other.
-    pub(super) fn reissue(&mut self, name: &str, by: Option<&Provenance>) -> Result<(), Refusal> {
+    pub(super) fn reissue(
+        &mut self,
+        name: &str,
+        by: Option<&Provenance>,
+        makers: &[Authority],
+    ) -> Result<(), Refusal> {
         if let Some(by) = by.filter(|by| !by.issuer.is_key(name)) {
+            self.add_makers(name, makers)?;
+
             let keys = self.issuing_keys().chain(by.keys.iter());
             let keys: BTreeSet<&KeyId> = keys.filter(|key| *key.name != *name).collect();
             let (issuer, keys) = (by.issuer.clone(), keys.into_iter().cloned().collect());
@@ -93,7 +100,32 @@ impl Keys {
         );
         let effect = Effect::KeyDeleted(name);
         self.follow_issuers(&effect);
+        self.follow_makers(&effect);
         Ok(effect)
+    }
+
+    /// Deletes one key, and suspends the keys in `dependents`.
+    pub(super) fn delete_suspending(
+        &mut self,
+        cx: &Context,
+        name: String,
+        dependents: &BTreeSet<String>,
+    ) -> Result<Output, Refusal> {
+        let key = self.get(&name);
+        let permissions = key.map(|key| &key.permissions);
+        let ending = reach::ending(cx, Authority::Key(name.clone()), permissions);
+
+        // The tokens of a suspended key would otherwise work again.
+        let suspended = key.filter(|key| key.is_paused && cx.rules().suspends_made_keys());
+        let revocation = suspended.map(|key| Effect::IssuedTokensRevoked(key.id(&name)));
+
+        let mut effects = Vec::from_iter(ending.into_iter().chain(revocation));
+        effects.push(self.delete(name)?);
+        Ok(Output {
+            effects,
+            note: self.suspend(dependents),
+            ..Output::default()
+        })
     }
 
     pub(super) fn delete_with_issued(&mut self, name: String) -> Result<Output, Refusal> {
@@ -101,6 +133,9 @@ impl Keys {
         let revoked: Vec<KeyId> = revoked.map(|(name, key)| key.id(name)).collect();
         let own = revoked.iter().find(|id| *id.name == *name).cloned();
         let own = own.ok_or_else(|| Refusal::KeyNotFound(name.clone()))?;
+        // A key that it has only rotated may have made others before.
+        let dependents = self.dependents_of_key(&name);
+
         let mut output = Output::with_effect(Effect::IssuedTokensRevoked(own));
         for id in &revoked {
             output.effects.push(Effect::KeyRevoked(id.name.to_string()));
@@ -111,7 +146,9 @@ impl Keys {
             .map(|id| &*id.name)
             .filter(|other| *other != name);
         let others = Vec::from_iter(others).join(", ");
-        output.note = (!others.is_empty()).then(|| format!("also deleted: {others}"));
+        let deleted = (!others.is_empty()).then(|| format!("also deleted: {others}"));
+        let notes = deleted.into_iter().chain(self.suspend(&dependents));
+        output.note = notes.reduce(|first, second| format!("{first}; {second}"));
         Ok(output)
     }
 

@@ -5,7 +5,9 @@
 
 mod holders;
 pub(crate) mod issued;
+mod makers;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
@@ -21,7 +23,7 @@ use super::issuer::Provenance;
 use super::permissions::Permissions;
 use super::{
     Authority, Collection, Context, Effect, Exceeded, Item, Lookup, LookupResult, Output, ReadSet,
-    Records, Refusal, reach,
+    Records, Refusal,
 };
 
 /// The maximum number of API keys.
@@ -77,6 +79,9 @@ pub struct Key {
     /// The other delegated administrators who know a secret because they have rotated it, the last one first.
     #[serde(with = "Since::<6>")]
     pub(crate) rotated_by: Vec<Localpart>,
+    /// The administrators and keys whose deletion suspends it.
+    #[serde(with = "Since::<8>")]
+    pub(crate) makers: Vec<Authority>,
 }
 
 impl Key {
@@ -143,6 +148,7 @@ pub enum Command {
         #[serde(with = "Since::<2>")]
         by: Option<Localpart>,
     },
+    /// Deletes a key. From format 8 on, the keys that it has made are suspended.
     Delete(String),
     /// Records a use of the key. Does nothing if it does not exist.
     #[serde(serialize_with = "Since::<2>::variant")]
@@ -152,9 +158,12 @@ pub enum Command {
     /// Deletes a key, and revokes the keys, webhooks, jobs and login tokens that it has issued.
     #[serde(serialize_with = "Since::<4>::variant")]
     DeleteWithIssued(String),
-    /// Frees a key from its holders, and ends its suspension.
+    /// Frees a key from its holders and makers, and ends its suspension.
     #[serde(serialize_with = "Since::<6>::variant")]
     TakeOver(String),
+    /// Deletes a key, and suspends no other.
+    #[serde(serialize_with = "Since::<8>::variant")]
+    DeleteKeepingKeys(String),
 }
 
 impl Command {
@@ -214,14 +223,19 @@ impl Keys {
         }
     }
 
-    fn delete_limited_to(&mut self, account: &Localpart) -> Output {
+    /// Deletes the keys that are limited to an account, and suspends those that depend on it.
+    fn delete_account(&mut self, cx: &Context, account: &Localpart) -> Output {
         let limited = self.iter().filter(|(_, key)| key.is_limited_to(account));
         let names: Vec<String> = limited.map(|(name, _)| name.clone()).collect();
+        let effects = Vec::from_iter(names.into_iter().filter_map(|name| self.delete(name).ok()));
+
+        let dependents = match cx.rules().suspends_made_keys() {
+            true => self.dependents_of_account(account),
+            false => BTreeSet::new(),
+        };
         Output {
-            effects: names
-                .into_iter()
-                .filter_map(|name| self.delete(name).ok())
-                .collect(),
+            effects,
+            note: self.suspend(&dependents),
             ..Output::default()
         }
     }
@@ -236,12 +250,13 @@ impl Keys {
         reads: &ReadSet,
     ) -> Result<(), Refusal> {
         let keeps_holder = cx.rules().keeps_key_holders();
+        let makers = self.makers_from(cx, reads.provenance.as_ref());
 
         self.change(name, |key| {
             let was_expired = key.permissions.is_expired(cx.at);
             let is_taken_over = !keeps_holder && by.is_none() && key.by.is_some();
             if was_expired || is_taken_over || !key.permissions.has_scopes_of(&permissions) {
-                key.reissue(name, reads.provenance.as_ref())?;
+                key.reissue(name, reads.provenance.as_ref(), &makers)?;
             }
 
             if !keeps_holder && (by.is_none() || was_expired) {
@@ -304,6 +319,7 @@ impl Collection for Keys {
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         let provenance = reads.provenance.as_ref();
+        let makers = self.makers_from(cx, provenance);
         if let Some(account) = command.account().filter(|name| reads.user(name).is_none()) {
             return Err(Refusal::UserNotFound(account.to_string()));
         }
@@ -333,6 +349,7 @@ impl Collection for Keys {
                     jwt: None,
                     provenance: provenance.cloned().map(issued::bounded).transpose()?,
                     rotated_by: Vec::new(),
+                    makers,
                 };
                 self.by_name.insert(name, Arc::new(key));
             }
@@ -351,6 +368,7 @@ impl Collection for Keys {
                     jwt: Some(new.jwt),
                     provenance: provenance.cloned(),
                     rotated_by: Vec::new(),
+                    makers,
                 };
                 self.by_name.insert(new.name, Arc::new(key));
             }
@@ -370,7 +388,7 @@ impl Collection for Keys {
                 until,
                 by,
             } => self.change(&name, |key| {
-                key.reissue(&name, provenance)?;
+                key.reissue(&name, provenance, &makers)?;
                 key.previous = Some((key.secret, until));
                 key.secret = secret;
                 match cx.rules().keeps_key_holders() {
@@ -381,15 +399,15 @@ impl Collection for Keys {
             })?,
             Command::TakeOver(name) => self.change(&name, |key| {
                 key.detach(false);
-                key.reissue(&name, provenance)
+                key.makers.clear();
+                key.reissue(&name, provenance, &makers)
             })?,
             Command::Delete(name) => {
-                let permissions = self.get(&name).map(|key| &key.permissions);
-                let ending = reach::ending(cx, Authority::Key(name.clone()), permissions);
-                return Ok(Output {
-                    effects: ending.into_iter().chain([self.delete(name)?]).collect(),
-                    ..Output::default()
-                });
+                let dependents = self.dependents_of_key(&name);
+                return self.delete_suspending(cx, name, &dependents);
+            }
+            Command::DeleteKeepingKeys(name) => {
+                return self.delete_suspending(cx, name, &BTreeSet::new());
             }
             Command::DeleteWithIssued(name) => return self.delete_with_issued(name),
             Command::Touch(name) => {
@@ -403,12 +421,19 @@ impl Collection for Keys {
     }
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
+        // This comes first, because the keys forget a deleted account.
+        let deletion = match &effect {
+            Effect::UserDeleted(user) => self.delete_account(cx, user),
+            _ => Output::default(),
+        };
+
         self.follow_issuers(&effect);
+        self.follow_makers(&effect);
         self.follow_holders(cx, &effect);
 
         match effect {
             Effect::WebhookOwnerInDoubt(id, webhook) => webhook.check_key(id, self),
-            Effect::UserDeleted(user) => self.delete_limited_to(&user),
+            Effect::UserDeleted(_) => deletion,
             Effect::UserRenamed { from, to } => {
                 self.change_where(
                     |key| key.is_limited_to(&from),
@@ -479,6 +504,7 @@ pub mod arbitrary {
                 .prop_map(|(name, secret, until, by)| Command::Rotate { name, secret, until, by }),
             1 => key().prop_map(Command::Delete),
             1 => key().prop_map(Command::DeleteWithIssued),
+            1 => key().prop_map(Command::DeleteKeepingKeys),
             1 => key().prop_map(Command::Touch),
             1 => key().prop_map(Command::TakeOver),
             1 => (key(), permissions(), "[12]")

@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
 use super::issuer::{KeyId, Provenance};
-use super::keys::Digest;
+use super::keys::{Digest, Keys};
 use super::{
     Collection, Context, Effect, Exceeded, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
     Reply,
@@ -56,6 +56,15 @@ pub struct LoginToken {
 }
 
 impl LoginToken {
+    /// Whether the API key that has issued it is suspended.
+    pub fn is_suspended(&self, keys: &Keys) -> bool {
+        // That key is the last one of the chain.
+        self.issuing_keys().last().is_some_and(|id| {
+            keys.get(&id.name)
+                .is_some_and(|key| key.created == id.created && key.is_paused)
+        })
+    }
+
     fn issuing_keys(&self) -> Arc<[KeyId]> {
         let keys = self
             .provenance
@@ -260,6 +269,9 @@ impl Collection for LoginTokens {
             | Effect::UserRenamed { from: user, .. }
                 if cx.rules().has_login_tokens() =>
             {
+                self.revoke(Revocation { user, id: None })
+            }
+            Effect::UserLoggedOut(user) if cx.rules().signs_out_everywhere() => {
                 self.revoke(Revocation { user, id: None })
             }
             Effect::IssuedTokensRevoked(key) => self.revoke_issued(cx, key),

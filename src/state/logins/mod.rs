@@ -76,6 +76,13 @@ impl Logins {
         all.filter(move |login| login.username == *username)
     }
 
+    /// The tokens of a user's logins that have not expired at `at`.
+    pub fn tokens_of(&self, username: &str, at: Timestamp) -> Vec<TokenHash> {
+        let all = self.by_token.iter();
+        let own = all.filter(|(_, login)| login.username == *username && at < login.expires_at());
+        own.map(|(token, _)| *token).collect()
+    }
+
     fn begin(&mut self, cx: &Context, token: TokenHash, username: Localpart, address: IpAddr) {
         self.retain(|login| cx.at < login.expires_at());
         self.evict_if_full();

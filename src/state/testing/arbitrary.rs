@@ -159,6 +159,7 @@ pub fn effect() -> impl Strategy<Value = Effect> {
         names().prop_map(Effect::CleanupContinued),
         names().prop_map(Effect::UserLocked),
         names().prop_map(Effect::UserLoggedOut),
+        names().prop_map(Effect::KeysKept),
         (names(), any::<bool>()).prop_map(|(user, is_closed)| Effect::DirectoryLockChanged {
             user,
             is_locked: is_closed
@@ -430,6 +431,7 @@ fn user() -> impl Strategy<Value = users::Command> {
         1 => (names(), names(), changes())
             .prop_map(|(from, to, changes)| users::Command::Rename { raw_username: to.to_string(), from, to, changes }),
         1 => names().prop_map(users::Command::Delete),
+        1 => names().prop_map(users::Command::DeleteKeepingKeys),
         1 => (names(), verifier(), verifier()).prop_map(|(username, old, new)| {
             users::Command::UpgradeHash(users::HashUpgrade { username, old, new })
         }),

@@ -7,6 +7,7 @@ mod cases;
 mod formats;
 mod golden;
 mod limits;
+mod makers;
 mod name_reuse;
 mod ownership;
 mod preconditions;

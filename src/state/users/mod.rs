@@ -178,6 +178,9 @@ pub enum Command {
     /// The directory has refused the password of these cached credentials, so they no longer count.
     #[serde(serialize_with = "Since::<6>::variant")]
     ForgetCredentials((Localpart, Verifier)),
+    /// Like [`Self::Delete`], but the API keys that depend on the account keep working.
+    #[serde(serialize_with = "Since::<8>::variant")]
+    DeleteKeepingKeys(Localpart),
 }
 
 /// Accounts imported from another server.
@@ -548,6 +551,12 @@ impl Collection for Users {
                 changes,
             } => self.rename(cx, from, to, raw_username, changes),
             Command::Delete(username) => self.delete(cx, username, reads),
+            Command::DeleteKeepingKeys(username) => {
+                let kept = Effect::KeysKept(username.clone());
+                let mut output = self.delete(cx, username, reads)?;
+                output.effects.insert(0, kept);
+                Ok(output)
+            }
             Command::UpgradeHash(upgrade) => {
                 self.upgrade_hash(upgrade);
                 Ok(Output::default())

@@ -166,6 +166,7 @@ FIXTURES: dict[str, Fixture] = {
     "GET /users/{username}/messages/{message}": Fixture(lambda world: {"message": "$message"}),
     "/users/{username}/messages/{message}": Fixture(states.direct_message),
     "/users/{username}/push/{registration}": Fixture(states.push_registration),
+    "/users/{username}/sign-out": Fixture(states.device, "/users/dan/devices"),
     "/users/{username}/rights": Fixture(states.rights, "/rights", base={"scopes": SAMPLE}, forms=({"administrator": True, "scopes": OMITTED},)),
     "POST /webhooks": dataclasses.replace(WEBHOOK, reset=states.no_new_webhooks),
     "/webhooks/{webhook}": dataclasses.replace(WEBHOOK, base={"url": SAMPLE}),

@@ -42,9 +42,17 @@ fn further_reading(check: Check) -> Option<(&'static str, &'static str)> {
         ),
         Check::Certificate => ("TLS", "operations/tls.md"),
         Check::LdapSync => ("LDAP", "guides/ldap.md"),
+        Check::LdapKeys => (
+            "When an administrator leaves",
+            "guides/revoking-access.md#when-an-administrator-leaves",
+        ),
         Check::LdapTls => ("LDAP without TLS", "guides/ldap.md#ldap-without-tls"),
         Check::IdentityProvider => ("Single sign-on", "guides/sso.md"),
         Check::Webhooks => ("Ownership", "guides/revoking-access.md#ownership"),
+        Check::UnlistedProxy => (
+            "Trusted proxies",
+            "operations/load-balancer.md#trusted-proxies",
+        ),
         Check::Components => ("External components", "guides/components.md"),
         Check::Federation => ("Federation", "guides/federation.md#troubleshooting"),
         Check::CommunicationRules => ("Communication rules", "guides/communication-rules.md"),

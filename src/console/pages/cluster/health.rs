@@ -129,6 +129,7 @@ pub(super) fn details(problem: &Problem) -> String {
         Check::Webhooks => "webhooks".into(),
         Check::Components => "components".into(),
         Check::Federation | Check::Push => "federation".into(),
+        Check::LdapKeys => "keys".into(),
         Check::LdapSync | Check::LdapTls => "directory".into(),
         Check::Certificate => "certificates".into(),
         Check::CommunicationRules => "rules".into(),
@@ -166,6 +167,7 @@ pub(super) fn details(problem: &Problem) -> String {
         | Check::Cpu
         | Check::Clock
         | Check::Listeners
+        | Check::UnlistedProxy
         | Check::Workers
         | Check::Seeds
         | Check::Drained => of_node("node?id="),

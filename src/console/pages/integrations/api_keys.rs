@@ -10,6 +10,7 @@ use crate::context::call::Call;
 use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::ui::confirm::Confirmation;
+use crate::ui::dependent_keys;
 use crate::ui::format::{ago, count, id};
 use crate::ui::names::username;
 use crate::ui::names::{issued_by, shown};
@@ -59,7 +60,7 @@ fn row(call: &Call, name: &str, key: &Key) -> Markup {
             }
             (call.cell(&id("used", name), "", key.last_used.map_or_else(|| "–".into(), ago)))
             td { div.row-actions {
-                @if (key.is_paused || key.by.is_some()) && call.viewer.operator.permissions.is_none() {
+                @if can_take_over(call, key) && call.viewer.operator.permissions.is_none() {
                     (call.action_button("keys", "take-over", &[("name", name)], "Take over…"))
                 }
                 (call.action_button("keys", "end", &[("name", name)], "Revoke…"))
@@ -67,6 +68,15 @@ fn row(call: &Call, name: &str, key: &Key) -> Markup {
             } }
         }
     }
+}
+
+/// Whether a takeover would resume the key, or free it from another account.
+fn can_take_over(call: &Call, key: &Key) -> bool {
+    key.is_paused
+        || key.by.is_some()
+        || key
+            .accounts()
+            .any(|name| *name != call.viewer.operator.name)
 }
 
 pub(crate) async fn new(call: &Call) -> Result<PageContent> {
@@ -189,7 +199,7 @@ async fn take_over(call: &Call, name: &str) -> Result<FormOutcome> {
     let question = Confirmation {
         title: format!("Take over the API key {name}"),
         consequences: html! {
-            p { "The key then works whatever happens to the account of its holder, who may still know its secret. To replace the secret, run " code { "hearth key rotate " (name) } "." }
+            p { "The key then works whatever happens to those who have made it or hold it, who may still know its secret. To replace the secret, run " code { "hearth key rotate " (name) } "." }
         },
         form: ("keys", "take-over"),
         fields: vec![("name", name)],
@@ -230,18 +240,23 @@ async fn revoke_with_issued(call: &Call, name: &str) -> Result<FormOutcome> {
 
 async fn revoke(call: &Call, name: &str) -> Result<FormOutcome> {
     if call.is_confirmed() {
-        call.service()
-            .api_keys
-            .delete_key(&call.caller(), name)
+        let keys = &call.service().api_keys;
+        let dependents = dependent_keys::choice(call);
+        let states = call
+            .change(async |caller| keys.delete_key(caller, name, dependents).await)
             .await?;
-        return Ok(FormOutcome::flash(
-            "keys",
-            format!("The API key {name} was revoked."),
-        ));
+
+        let done = FormOutcome::flash("keys", format!("The API key {name} was revoked."));
+        return Ok(done.with_warning(dependent_keys::notice(call, &states)));
     }
+
+    let dependents = call.state.keys.dependents_of_key(name);
     let question = Confirmation {
         title: format!("Revoke the API key {name}"),
-        consequences: html! { p { "Requests that use it are rejected immediately. The keys and login tokens that it issued stay valid. This cannot be undone." } },
+        consequences: html! {
+            p { "Requests that use it are rejected immediately. Its login tokens stay valid, unless it is suspended. This cannot be undone." }
+            (dependent_keys::question(call, &dependents, true))
+        },
         form: ("keys", "end"),
         fields: vec![("name", name)],
         button: "Revoke the key",

@@ -6,7 +6,7 @@ use hearth_base::jid::Localpart;
 use hearth_service::explain::lock_reason;
 use maud::{Markup, html};
 
-use super::credentials::closed_sessions;
+use super::credentials::describe_ended;
 use super::permissions::reject_own_account;
 use crate::context::call::{CSRF_PURPOSE, Call};
 use crate::context::content::{FormOutcome, PageContent};
@@ -16,6 +16,7 @@ use crate::http::fields::link;
 use crate::pages::cluster::backup::undelete_hint;
 use crate::pages::groups::by_name;
 use crate::ui::confirm::Confirmation;
+use crate::ui::dependent_keys;
 use crate::ui::format::count;
 use crate::ui::forms::new_form_id;
 use crate::ui::names::shown;
@@ -156,7 +157,7 @@ async fn apply(
         Action::Leave => service.groups.leave_groups(caller, name, groups).await,
         Action::Lock => service.auth.lock_user(caller, name.clone()).await,
         Action::Unlock => service.auth.unlock_user(caller, name.clone()).await,
-        Action::SignOut => service.sessions.kick_user(caller, name.clone()).await,
+        Action::SignOut => service.sessions.sign_out(caller, name).await.map(drop),
         Action::Delete => service.users.delete_user(caller, name.clone()).await,
     });
     let states = states.await?;
@@ -180,9 +181,11 @@ async fn apply(
         }
         Action::Unlock if states.before.lockouts.contains(name) => "Unlocked.".to_owned(),
         Action::Unlock => "Was not locked.".to_owned(),
-        Action::SignOut if closed_sessions(&states, name) == 0 => "Had no session.".to_owned(),
-        Action::SignOut => "All sessions were closed. Clients can log in again.".to_owned(),
-        Action::Delete => "Deleted.".to_owned(),
+        Action::SignOut => describe_ended(&states, name),
+        Action::Delete => match dependent_keys::notice(call, &states) {
+            Some(notice) => format!("Deleted. {notice}"),
+            None => "Deleted.".to_owned(),
+        },
     })
 }
 
@@ -197,7 +200,7 @@ fn confirm_deletion(call: &Call, users: &BTreeSet<Localpart>) -> FormOutcome {
     let question = Confirmation {
         title: title.clone(),
         consequences: html! {
-            p { (undelete_hint(call)) " Their sessions, group memberships, contacts, offline messages, vCards and published items are removed. Their uploaded files stay. Rooms without another owner pass to an administrator." }
+            p { (undelete_hint(call)) " Their sessions, group memberships, contacts, offline messages, vCards and published items are removed. Their uploaded files stay. Rooms without another owner pass to an administrator. API keys that they have made are suspended." }
             ul { @for name in users {
                 li { b { (shown(name)) } " " (call.state.users.get(name).and_then(|user| user.name.as_deref()).unwrap_or_default()) }
             } }

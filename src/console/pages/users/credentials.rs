@@ -5,6 +5,7 @@ use hearth_base::jid::Localpart;
 use hearth_base::scopes::Area;
 use hearth_service::Transition;
 use hearth_service::patch::Patch;
+use hearth_service::sessions::sign_out::EndedAccess;
 use hearth_state::State;
 use maud::{Markup, html};
 use serde_json::json;
@@ -14,7 +15,7 @@ use crate::context::call::Call;
 use crate::context::content::FormOutcome;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
-use crate::ui::format::count;
+use crate::ui::format::{ago, count, time};
 use crate::ui::names::shown;
 
 /// It has no version, so another edit of the account cannot make it fail.
@@ -28,7 +29,7 @@ pub(super) fn password_form(call: &Call, name: &Localpart) -> Markup {
         input id="password" name="password" type="password" required autocomplete="new-password" aria-describedby=[min_length.map(|_| "password-hint")];
         @if let Some(min_length) = min_length { p.hint id="password-hint" { "Minimum length: " (min_length) " characters." } }
         @if call.may_send("user", "sign-out") {
-            label.tick { input type="checkbox" name="sign-out" checked[signs_out]; "Sign out everywhere: close all sessions, and revoke devices and app passwords" }
+            label.tick { input type="checkbox" name="sign-out" checked[signs_out]; "Sign out everywhere: close all sessions and console logins, and revoke devices and app passwords" }
         }
         (call.button("", "Set the password"))
     };
@@ -69,7 +70,14 @@ pub(super) async fn set_password(call: &Call, name: &Localpart) -> Result<FormOu
     }
 
     // The password comes first, or a client could log in again in between.
-    Ok(match end_everything(call, name).await {
+    let sessions = &call.service().sessions;
+    let ended = call.change(async |caller| {
+        sessions
+            .sign_out_after_password(caller, name)
+            .await
+            .map(drop)
+    });
+    Ok(match ended.await {
         Ok(Transition { after, .. }) => report(call, done, name, &Transition { after, ..states }),
         Err(error) => done.with_warning(Some(format!(
             "Signing out has failed, so use the button on the Sessions tab. {}",
@@ -80,7 +88,10 @@ pub(super) async fn set_password(call: &Call, name: &Localpart) -> Result<FormOu
 
 pub(super) async fn sign_out(call: &Call, name: &Localpart) -> Result<FormOutcome> {
     call.state.users.check_exists(name)?;
-    let states = end_everything(call, name).await?;
+    let sessions = &call.service().sessions;
+    let states = call
+        .change(async |caller| sessions.sign_out(caller, name).await.map(drop))
+        .await?;
 
     let page = link("user", &[("name", name), ("tab", "sessions")]);
     let done = report(call, FormOutcome::flash(page, ""), name, &states);
@@ -89,30 +100,23 @@ pub(super) async fn sign_out(call: &Call, name: &Localpart) -> Result<FormOutcom
     )))
 }
 
-async fn end_everything(call: &Call, name: &Localpart) -> Result<Transition> {
-    let service = call.service();
-    let revokes_tokens =
-        login_tokens(&call.state, name) > 0 && call.may_send("user", "revoke-logins");
+/// The user's logins at the console. Nothing if there are none.
+pub(super) fn console_logins(call: &Call, name: &Localpart) -> Markup {
+    let now = Timestamp::now();
+    let logins = call.state.logins.of(name);
+    let logins = Vec::from_iter(logins.filter(|login| now < login.expires_at()));
 
-    call.change(async |caller| {
-        if revokes_tokens {
-            service
-                .login_tokens
-                .revoke(&caller.nth(1), name.clone(), None)
-                .await?;
+    html! {
+        @if !logins.is_empty() {
+            h2 { "Console logins" }
+            div.scroll { table {
+                thead { tr { th { "Address" } th { "Logged in" } th { "Last used" } } }
+                tbody { @for login in logins {
+                    tr { td.mono { (login.address.to_string()) } td { (time(login.since)) } td { (ago(login.last_used)) } }
+                } }
+            } }
         }
-        if !call.state.devices.of(name).is_empty() {
-            service
-                .devices
-                .revoke_devices(&caller.nth(2), name.clone(), None)
-                .await?;
-        }
-        service
-            .sessions
-            .kick_user(&caller.nth(3), name.clone())
-            .await
-    })
-    .await
+    }
 }
 
 fn login_tokens(state: &State, name: &Localpart) -> usize {
@@ -120,21 +124,35 @@ fn login_tokens(state: &State, name: &Localpart) -> usize {
 }
 
 /// How many of the user's sessions a change has closed.
-pub(crate) fn closed_sessions(
-    Transition { before, after }: &Transition,
-    name: &Localpart,
-) -> usize {
-    let is_open = |serial| {
-        after
-            .sessions
-            .of(name)
-            .any(|session| session.serial == serial)
-    };
-    before
-        .sessions
-        .of(name)
-        .filter(|session| !is_open(session.serial))
-        .count()
+pub(crate) fn closed_sessions(states: &Transition, name: &Localpart) -> usize {
+    EndedAccess::between(&states.before, &states.after, name).sessions
+}
+
+/// A sentence about what a change has ended.
+pub(super) fn describe_ended(states: &Transition, name: &Localpart) -> String {
+    let ended = EndedAccess::between(&states.before, &states.after, name);
+    let kinds = [
+        (ended.sessions, "session was closed", "sessions were closed"),
+        (ended.devices, "device was revoked", "devices were revoked"),
+        (
+            ended.login_tokens,
+            "app password was revoked",
+            "app passwords were revoked",
+        ),
+        (
+            ended.console_logins,
+            "console login was ended",
+            "console logins were ended",
+        ),
+    ];
+
+    let kinds = kinds.into_iter().filter(|(number, ..)| *number > 0);
+    match Vec::from_iter(kinds.map(|(number, one, many)| count(number, one, many))).join(", ") {
+        text if text.is_empty() => {
+            "There was no session to close, and nothing to revoke.".to_owned()
+        }
+        text => text + ".",
+    }
 }
 
 /// Adds what a change has ended, and what is left.
@@ -144,38 +162,8 @@ pub(super) fn report(
     name: &Localpart,
     states: &Transition,
 ) -> FormOutcome {
-    let Transition { before, after } = states;
-    let devices = before
-        .devices
-        .of(name)
-        .len()
-        .saturating_sub(after.devices.of(name).len());
-    let tokens = login_tokens(before, name).saturating_sub(login_tokens(after, name));
-
-    let ended = [
-        (
-            closed_sessions(states, name),
-            "session was closed",
-            "sessions were closed",
-        ),
-        (devices, "device was revoked", "devices were revoked"),
-        (
-            tokens,
-            "app password was revoked",
-            "app passwords were revoked",
-        ),
-    ];
-    let ended = ended.into_iter().filter(|(number, ..)| *number > 0);
-    let text = match Vec::from_iter(ended.map(|(number, one, many)| count(number, one, many)))
-        .join(", ")
-    {
-        text if text.is_empty() => {
-            "There was no session to close, and nothing to revoke.".to_owned()
-        }
-        text => text + ".",
-    };
-    done.with_note(Some(text))
-        .with_warning(remaining_access(call, after, name))
+    done.with_note(Some(describe_ended(states, name)))
+        .with_warning(remaining_access(call, &states.after, name))
 }
 
 /// A sentence about what still works without the password, as far as the viewer may know.
@@ -192,6 +180,12 @@ fn remaining_access(call: &Call, state: &State, name: &Localpart) -> Option<Stri
             login_tokens(state, name),
             "app password still works",
             "app passwords still work",
+        ),
+        (
+            Area::Sessions,
+            state.logins.tokens_of(name, Timestamp::now()).len(),
+            "console login is still open",
+            "console logins are still open",
         ),
     ];
     let remaining = remaining

@@ -17,6 +17,8 @@ use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 use crate::pages::cluster::backup::undelete_hint;
 use crate::pages::rooms::bookmarks::room_anchor;
+use crate::ui::confirm::FORM_ID;
+use crate::ui::dependent_keys;
 use crate::ui::format::number;
 use crate::ui::ldap_managed;
 use crate::ui::names::shown;
@@ -92,7 +94,8 @@ pub(super) async fn confirm(call: &Call, name: &Localpart) -> Result<PageContent
             li { "offline messages, vCard, private XML storage and published items" }
         }
         p { "Uploaded files stay available to those who have received them, unless you erase the user's messages too." }
-        form.form method="post" action="user" {
+        (dependent_keys::question(call, &state.keys.dependents_of_account(name), call.viewer.operator.permissions.is_none()))
+        form.form method="post" action="user" id=(FORM_ID) {
             (call.hidden_fields("delete"))
             input type="hidden" name="name" value=(name);
             label for="typed" { "Type " b { (shown(name)) } " to confirm" }
@@ -116,22 +119,25 @@ pub(super) async fn delete(call: &Call, name: &Localpart) -> Result<FormOutcome>
     }
 
     let users = &call.service().users;
+    let keys = dependent_keys::choice(call);
     if !call.form.has("messages") {
-        users.delete_user(&call.caller(), name.clone()).await?;
-        return Ok(FormOutcome::flash(
-            "users",
-            format!("The user {user} was deleted."),
-        ));
+        let states = call
+            .change(async |caller| users.delete_user_with(caller, name.clone(), keys).await)
+            .await?;
+
+        let done = FormOutcome::flash("users", format!("The user {user} was deleted."));
+        return Ok(done.with_warning(dependent_keys::notice(call, &states)));
     }
 
     call.check_form("user", "erase")?;
+    let (caller, observer) = call.caller().observed(&call.state);
     let erasure = users
-        .erase_user(&call.caller(), name.clone(), true, || ())
+        .erase_user(&caller, name.clone(), true, keys, || ())
         .await?;
     let MessageCounts { own, written } = erasure.messages;
     let count = number(own + written);
-    Ok(FormOutcome::flash(
-        "users",
-        format!("The user {user} and {count} messages were erased."),
-    ))
+
+    let text = format!("The user {user} and {count} messages were erased.");
+    let notice = dependent_keys::notice(call, &observer.transition());
+    Ok(FormOutcome::flash("users", text).with_warning(notice))
 }

@@ -69,6 +69,7 @@ async fn sessions_tab(call: &Call, name: &Localpart, user: &User) -> Markup {
                 div.tools { (call.action_button("user", "sign-out", &[("name", name), ("tab", "sessions")], "Sign out everywhere")) }
             }
             (sessions::list::of_user(call, name).await)
+            (credentials::console_logins(call, name))
             h2 { "Devices" }
             (devices::of_user(call, name))
         }
@@ -88,6 +89,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
         "rename" => overview::rename(call, name).await,
         "lock" => overview::lock(call, name).await,
         "unlock" => overview::unlock(call, name).await,
+        "bind" => overview::bind(call, name).await,
         "password" => credentials::set_password(call, name).await,
         "sign-out" => credentials::sign_out(call, name).await,
         "delete" => deletion::delete(call, name).await,

@@ -13,7 +13,7 @@ use ureq::http::header;
 
 use super::body::{self, EntityFile};
 use super::client::{ApiRequest, ApiResponse};
-use super::failure::{is_unknown_endpoint, status_of};
+use super::failure::{is_unknown_endpoint, status_of, warn};
 use super::shell::CommandContext;
 use super::verb::{JsonObject, Verb};
 use super::{Failure, Status, request};
@@ -107,12 +107,23 @@ pub(crate) fn send(
             tag.is_some() && refused_tags.last() != Some(&tag) && refused_tags.len() < EDIT_RETRIES;
         match shell.client.execute(&request) {
             Err(failure) if is_unknown_endpoint(&failure) && patch.is_some() => patch = None,
+            Err(failure) if patch.is_some() && cannot_sign_out(&request, &failure) => {
+                warn(
+                    "this node's release keeps the user's sessions; end them with `hearth session close`",
+                );
+                patch = None;
+            }
             Err(failure) if may_repeat && status_of(&failure) == Status::Conflict => {
                 refused_tags.push(tag)
             }
             result => return result,
         }
     }
+}
+
+/// Whether a node of release 0.7 has refused the parameter that `hearth user password` adds.
+fn cannot_sign_out(request: &ApiRequest, failure: &Failure) -> bool {
+    request.path.contains("signOut=") && failure.to_string().contains("Unknown parameter")
 }
 
 impl Run<'_> {

@@ -77,15 +77,19 @@ static VERBS: &[Verb] = &[
     .quiet("key"),
     verb(
         "takeover",
-        "Free keys from the delegated administrators who hold them; a suspended key works again",
+        "Free keys from those who have made them or hold them; a suspended key works again",
         &api::api_keys::TAKE_OVER,
     )
     .aliases(&["take-over"])
     .for_each(),
-    verb("delete", "Delete keys", &api::api_keys::DELETE)
-        .aliases(&["revoke"])
-        .for_each()
-        .care(ConfirmPolicy::Ask),
+    verb(
+        "delete",
+        "Delete keys, and suspend the keys that they have made",
+        &api::api_keys::DELETE,
+    )
+    .aliases(&["revoke"])
+    .for_each()
+    .care(ConfirmPolicy::Ask),
 ];
 
 const COLUMNS: &[Column] = &[
@@ -95,6 +99,7 @@ const COLUMNS: &[Column] = &[
     ("ADDRESSES", "addresses"),
     ("LAST USED", "used"),
     ("ISSUED BY", "issuedBy"),
+    ("SUSPENDED", "paused"),
 ];
 
 const REQUESTS: Override = ("/rate/requests", |arg| {

@@ -1,7 +1,7 @@
 //! `hearth user`: accounts.
 
 use clap::builder::{StringValueParser, TypedValueParser};
-use clap::{Arg, ArgMatches};
+use clap::{Arg, ArgAction, ArgMatches};
 use hearth_rest::handlers as api;
 use hearth_service::explain::{Decision, UserExplanation};
 
@@ -58,12 +58,18 @@ static VERBS: &[Verb] = &[
         .form(BodySource::Changed(&RENAME)),
     verb(
         "password",
-        "Set the password of a user",
+        "Set the password of a user, and sign them out everywhere",
         &api::users::UPDATE,
     )
     .only(&["/password"])
+    .more(keep_sessions)
     .prepare(prompt_for_password)
     .form(BodySource::Changed(&EDIT)),
+    verb(
+        "sign-out",
+        "End the sessions, devices, app passwords and console logins of a user",
+        &api::sessions::SIGN_OUT,
+    ),
     verb("delete", "Delete users and their data", &api::users::DELETE)
         .for_each()
         .care(ConfirmPolicy::Confirm),
@@ -197,6 +203,15 @@ fn explain(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<
         Vec::from_iter(lines.chain(failures)).join("\n")
     };
     request::report(shell, verb, matches, describe).map(drop)
+}
+
+/// The patch has `signOut=true`, unless this option is given.
+fn keep_sessions() -> Vec<Arg> {
+    let arg = Arg::new("?signOut")
+        .long("keep-sessions")
+        .action(ArgAction::SetFalse)
+        .help("Leave the sessions open that have logged in with the old password");
+    vec![arg]
 }
 
 fn prompt_for_password(body: &mut JsonObject, matches: &ArgMatches) -> Result<(), Failure> {

@@ -12,6 +12,7 @@ use hearth_state::{State, encoding};
 use super::writes::{is_up_to_date, lock_users, update_users};
 use super::{Phase, SyncRun, present_users};
 use crate::ServiceError;
+use crate::api_keys::deletion_obstacle;
 use crate::ldap::identity::Bindings;
 use crate::ldap::removal_guard::{baseline, is_mass_removal, is_mass_rename};
 use crate::ldap::warnings::Warnings;
@@ -303,7 +304,18 @@ impl SyncRun<'_> {
                 .write_remaining(&self.caller, |state| lock_users(state, sync_users))
                 .await?;
         }
-        for name in long_gone.into_iter().take(DELETIONS_MAX) {
+
+        let mut deletions = 0;
+        for name in long_gone {
+            if deletions == DELETIONS_MAX {
+                break;
+            }
+            if let Some(reason) = deletion_obstacle(&state, &name) {
+                self.summary.warnings.push(reason);
+                continue;
+            }
+
+            deletions += 1;
             let deleted = self
                 .manager
                 .users

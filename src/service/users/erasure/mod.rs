@@ -11,13 +11,13 @@ use hearth_state::audit::Command as Audit;
 use hearth_state::lockouts::Command as Lockout;
 use hearth_state::messages::{Audience, Command as Message, Erasure};
 use hearth_state::pubsub::{Command as PubSub, Fault, Retraction};
-use hearth_state::users::Command as User;
 use hearth_state::{Authority, Command, Refusal, State, files};
 use tokio::sync::mpsc;
 
 use self::search::ErasureSearch;
 use super::UserManager;
 use crate::Backend;
+use crate::api_keys::DependentKeys;
 use crate::archive::ArchiveError;
 use crate::backend::Request;
 use crate::files::REMOVAL_BATCH_SIZE;
@@ -108,6 +108,7 @@ impl UserManager {
         caller: &Caller,
         username: Localpart,
         include_sent: bool,
+        keys: DependentKeys,
         on_progress: impl Fn(),
     ) -> Result<UserDataCounts, ServiceError> {
         if !caller.has_administrator_role() && self.backend.read().await?.messages.has_record() {
@@ -121,7 +122,8 @@ impl UserManager {
         let dry_run = caller
             .nth(1)
             .into_dry_run(&*self.backend.read_for(caller).await?);
-        self.delete_user(&dry_run, username.clone()).await?;
+        self.delete_user_with(&dry_run, username.clone(), keys)
+            .await?;
 
         self.lock_for_erasure(caller, &username).await?;
         // An administrator who erases their own account has just locked it.
@@ -159,7 +161,7 @@ impl UserManager {
             .find_user_messages(state, &username, include_sent, erase)
             .await?;
 
-        self.delete_erased(caller, username, messages).await?;
+        self.delete_erased(caller, username, keys, messages).await?;
         Ok(UserDataCounts { messages, ..found })
     }
 
@@ -184,19 +186,17 @@ impl UserManager {
         &self,
         caller: &Caller,
         username: Localpart,
+        keys: DependentKeys,
         messages: MessageCounts,
     ) -> Result<(), ServiceError> {
         let details = [
-            format!("full jid was {}", self.backend.jid(&username)),
             format!("messages that nobody else had = {}", messages.own),
             format!("messages to others = {}", messages.written),
         ];
-        let text = AuditText::with_details(format!("erased user {username}"), details);
-        let delete = Command::Users(User::Delete(username));
+        let summary = format!("erased user {username}");
 
         // The lockout has used the caller's idempotency key, so this command needs a derived one.
-        self.backend
-            .execute(Request::audited(&caller.nth(1), text, delete))
+        self.delete_audited(&caller.nth(1), username, keys, summary, &details)
             .await
     }
 

@@ -18,7 +18,7 @@ impl fmt::Display for Exceeded {
             Self::ApiKeys => write!(f, "API keys: the limit is {}", keys::MAX_KEYS),
             Self::IssuingKeys => write!(
                 f,
-                "API keys that have issued or rotated this one: the limit is {}",
+                "API keys or administrators that have issued or rotated this key: the limit is {}",
                 keys::issued::MAX_ISSUING_KEYS
             ),
             Self::AppPasswords => write!(

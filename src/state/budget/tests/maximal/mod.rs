@@ -52,6 +52,7 @@ const FIXED_SIZE: &str = "Audit::WriteEntry Audit::Expire Audit::BeginImport Aud
     Audit::EraseDetails Cleanups::ContinueRevocation Components::ConfirmCancellations Keys::DeleteWithIssued \
     Rooms::Decline Webhooks::TakeOver Webhooks::TakeOverWithin Components::AllowUpload Components::Update \
     Files::Delete Keys::TakeOver Messages::ReleaseRetention Nodes::RecordSync Nodes::ExpectTolerance Users::ForgetCredentials \
+    Users::DeleteKeepingKeys Keys::DeleteKeepingKeys Devices::SignOut \
     Nodes::RecordRewind Nodes::RecordFollower Nodes::RetireFollower Nodes::RecordTime Nodes::ConfirmTime";
 
 /// What a command is built from: lists of `count` items, and `text` bytes of text in all.
