@@ -99,7 +99,7 @@ impl Settings {
         &self.excluded_users
     }
 
-    pub(crate) fn is_excluded(&self, username: &Localpart) -> bool {
+    pub fn is_excluded(&self, username: &Localpart) -> bool {
         self.excluded_users.contains(username)
     }
 
@@ -145,6 +145,11 @@ pub(crate) mod tests {
 
     /// Complete settings with these changes.
     pub(crate) fn settings(changes: &[(&str, &str)]) -> Settings {
+        Settings::read(&world(changes).state).unwrap().unwrap()
+    }
+
+    /// A state that has those settings.
+    pub(crate) fn world(changes: &[(&str, &str)]) -> World {
         let required = [
             ("oidc.issuer", "https://id.example.org"),
             ("oidc.clientId", "hearth"),
@@ -155,7 +160,7 @@ pub(crate) mod tests {
             let (key, value) = ((*key).to_owned(), (*value).to_owned());
             world.apply(Command::Set { key, value }).outcome.unwrap();
         }
-        Settings::read(&world.state).unwrap().unwrap()
+        world
     }
 
     #[test]

@@ -5,12 +5,14 @@ import contextlib
 import datetime
 import html
 import re
+import shlex
 import time
 import urllib.parse
 
 import pytest
 import requests
 
+from directory import identity
 from harness import npm
 from harness.browser import WebBrowser
 from harness.certificates import Authority
@@ -18,12 +20,14 @@ from harness.chat_api import bearer
 from harness.cli import run_cli
 from harness.cluster import start_cluster
 from harness.console import Fields, Visitor, audit, console_admits, stored, text
+from harness.directory import renew, use
 from harness.faults.clock import Clock
 from harness.health import expect
-from harness.node import PASSWORD, Node
+from harness.node import PASSWORD, Node, jid
 from harness.process import let_pass
 from harness.rest import create_user
 from harness.servers.identity_provider import AUDIENCE, CLIENT_SECRET, Provider
+from harness.servers.slapd import OPEN
 from harness.waiting import TIMEOUT, eventually
 from harness.xmpp.client import Client, logged_in
 
@@ -31,6 +35,8 @@ pytestmark = pytest.mark.needs("npm")
 
 
 CLOCK_SKEW = 30
+
+slapd = identity.slapd
 
 
 @pytest.fixture(scope="module")
@@ -115,6 +121,10 @@ class Browser(Visitor):
     def log_in(self, subject, to=""):
         return self.finish(self.provider.authorize(self.begin(to), subject))
 
+    def confirm(self, password="secret", **changes):
+        """Submits the form that asks for the password of an account with a role."""
+        return self.post("oidc-confirm", Fields(self.get("oidc-confirm").text).values | {"password": password} | changes)
+
     def is_logged_in(self, page="about"):
         return urllib.parse.urlsplit(self.get(page).url).path == f"/console/{page}"
 
@@ -132,10 +142,20 @@ def employee(node, provider, name, scopes=None):
     return f"id-{name}"
 
 
-def administrator(node, provider, name):
-    subject = employee(node, provider, name)
+def appoint(node, name):
     assert run_cli(node, "user", "grant", name, "--administrator", via="data-dir").returncode == 0
+
+
+def bind(node, name, subject):
+    assert node.api("PUT", f"/oidc/bindings/{name}", own=True, json={"subject": subject}).status_code == 200
     return subject
+
+
+def administrator(node, provider, name):
+    """An administrator whose binding is confirmed. Returns the subject."""
+    subject = employee(node, provider, name)
+    appoint(node, name)
+    return bind(node, name, subject)
 
 
 def bindings(node):
@@ -149,6 +169,87 @@ def status(node, token, path="/users"):
 def assert_refused(response, reason, code=401):
     assert (response.status_code, reason in text(response)) == (code, True), text(response)
     assert not {"hearth", "hearth-self"} & set(response.cookies.keys())
+
+
+def assert_unconfirmed(browser, response):
+    assert "Confirm your account" in text(response), text(response)
+    assert not {"hearth", "hearth-self"} & set(browser.session.cookies.keys())
+
+
+def test_the_password_confirms_an_administrators_binding_at_any_node(nodes, provider):
+    subject = employee(nodes[0], provider, "tobias")
+    appoint(nodes[0], "tobias")
+    provider.control("account", subject="contractor", claims={"preferred_username": "Tobias"})
+
+    impostor = Browser(nodes[0], provider)
+    for page in ("users", "app-passwords"):
+        assert_unconfirmed(impostor, impostor.log_in("contractor", page))
+    assert_refused(impostor.confirm("guess"), "the password is wrong")
+    assert "tobias" not in bindings(nodes[0])
+
+    browser = Browser(nodes[0], provider)
+    assert_unconfirmed(browser, browser.log_in(subject, "users"))
+    cookie = browser.session.cookies["hearth-confirm"]
+    form = Fields(browser.get("oidc-confirm").text).values | {"password": "secret"}
+    assert impostor.post("oidc-confirm", form).status_code == 403
+    assert_refused(Browser(nodes[0], provider).post("oidc-confirm", form), "started in another browser", 400)
+    assert browser.session.post(f"{nodes[0].url}/console/oidc-confirm", form, headers={"Origin": "https://elsewhere.example"}, timeout=TIMEOUT).status_code == 403
+
+    browser.node = nodes[2]
+    page = browser.confirm()
+    assert page.url == f"{nodes[2].url}/console/users" and "Logged in as tobias" in text(page)
+    assert bindings(nodes[0])["tobias"] == subject
+    details = " ".join(entry.get("details") or "" for entry in audit(nodes[0]) if entry["username"] == "tobias")
+    assert "is not confirmed" in details and "password has confirmed the binding" in details
+
+    assert "Logged in as tobias" in text(Browser(nodes[0], provider).log_in(subject))
+    assert_refused(impostor.log_in("contractor"), "is not bound to this identity")
+    replay = Browser(nodes[0], provider)
+    replay.session.cookies.set("hearth-confirm", cookie)
+    assert_refused(replay.post("oidc-confirm", form), "has expired", 400)
+
+
+def test_a_later_role_needs_a_confirmation_which_the_page_explains(nodes, provider):
+    node, subject = nodes[0], employee(nodes[0], provider, "uma")
+    before = Browser(node, provider)
+    before.log_in(subject)
+    app_password = re.search('id="secret">([^<]+)<', before.submit("issue", name="Phone").text)[1]
+    set_property(node, "xmpp.muc.sysadmin.jid", jid("uma"))
+    assert not before.is_logged_in("app-passwords")
+
+    browser = Browser(node, provider)
+    page = browser.log_in(subject)
+    assert_unconfirmed(browser, page)
+    assert_refused(browser.confirm(app_password), "cannot confirm a binding")
+
+    program, *arguments = shlex.split(html.unescape(re.search('id="command">([^<]+)<', page.text)[1]))
+    assert program == "hearth" and run_cli(node, *arguments, via="data-dir").returncode == 0
+    assert "Logged in as uma" in text(browser.log_in(subject))
+
+
+@pytest.mark.needs("slapd")
+def test_the_directorys_password_confirms_a_binding_in_the_previous_format_too(modules, authority, slapd, cleanup):
+    node = Node(f'[oidc]\nca = "{authority.root.cert}"\n[directory]\nca = "{slapd.certificate}"\n[cluster]\nformat = 7\n').serving()
+    cleanup.callback(node.kill)
+    use(node, dict(reversed(slapd.settings(OPEN).items())))
+    renew(node)
+    appoint(node, "ann")
+
+    with connected(node, modules, authority) as provider:
+        provider.control("account", subject="id-ann", claims={"preferred_username": "ann"})
+        browser = Browser(node, provider)
+        assert_unconfirmed(browser, browser.log_in("id-ann"))
+        assert node.api("PUT", "/oidc/bindings/ann", own=True, json={"subject": "id-ann"}).status_code == 503
+        assert_refused(browser.confirm("pass of bob"), "the password is wrong")
+        assert "Logged in as ann" in text(browser.confirm("pass of ann"))
+
+
+def test_guesses_at_the_confirmation_are_throttled(standalone):
+    node, provider = standalone
+    browser = Browser(node, provider)
+    browser.log_in(employee(node, provider, "ann", ["users:read"]))
+    assert [browser.confirm(f"guess-{number}").status_code for number in range(5)] == [401] * 5
+    assert browser.confirm().status_code == 429
 
 
 def test_a_login_begins_at_one_node_ends_at_another_and_is_valid_at_a_third(nodes, provider):
@@ -169,8 +270,8 @@ def test_a_login_begins_at_one_node_ends_at_another_and_is_valid_at_a_third(node
 
 def test_a_delegated_administrator_has_only_their_scopes_and_stays_in_the_console(nodes, provider):
     browser = Browser(nodes[0], provider)
-    page = browser.log_in(employee(nodes[0], provider, "dora", ["users:read"]), to="//elsewhere.example")
-    assert page.url == f"{nodes[0].url}/console/"
+    assert_unconfirmed(browser, browser.log_in(employee(nodes[0], provider, "dora", ["users:read"]), to="//elsewhere.example"))
+    assert browser.confirm().url == f"{nodes[0].url}/console/"
     assert [browser.get(page).status_code for page in ("users", "settings")] == [200, 403]
 
 
@@ -219,6 +320,7 @@ def test_a_reused_or_changed_name_at_the_provider_inherits_nothing(nodes, provid
     node, browser = nodes[0], Browser(nodes[0], provider)
     owner, other = employee(node, provider, "eve", ["users:read"]), employee(node, provider, "finn")
     browser.log_in(owner)
+    assert "Logged in as eve" in text(browser.confirm())
     Browser(node, provider).log_in(other)
     for subject in ("newcomer", other):
         provider.control("account", subject=subject, claims={"preferred_username": "eve"})
@@ -230,7 +332,9 @@ def test_a_reused_or_changed_name_at_the_provider_inherits_nothing(nodes, provid
     assert run_cli(node, "oidc", "unbind", "eve", via="data-dir").returncode == 0
     assert not browser.is_logged_in()
     assert "phone" not in node.api("GET", "/users/eve/logins", own=True).text
-    assert "Logged in as eve" in text(Browser(node, provider).log_in("newcomer"))
+    newcomer = Browser(node, provider)
+    assert_unconfirmed(newcomer, newcomer.log_in("newcomer"))
+    assert "Logged in as eve" in text(newcomer.confirm())
 
 
 def test_a_binding_follows_a_rename_and_ends_with_the_account(nodes, provider):
@@ -476,13 +580,15 @@ def test_a_login_needs_the_required_claims(standalone):
 
 def test_administrators_can_be_restricted_to_single_sign_on(standalone):
     node, provider = standalone
-    subject = administrator(node, provider, "ann")
+    subject = employee(node, provider, "ann")
+    appoint(node, "ann")
     set_property(node, "oidc.requiredForAdmins", "true")
     for name, password, is_admitted in (("ann", "secret", False), ("admin", PASSWORD, True)):
         assert requests.get(f"{node.url}/hearth/v1/cluster", auth=(name, password), timeout=TIMEOUT).ok == is_admitted
         assert console_admits(node, name, password) == is_admitted
     browser = Browser(node, provider)
     browser.log_in(subject)
+    browser.confirm()
     assert browser.is_logged_in()
 
 
@@ -550,7 +656,8 @@ def test_the_check_advises_on_an_untrusted_certificate(modules, authority, tmp_p
 @pytest.mark.needs("chromium")
 def test_chromium_follows_the_login_across_sites(nodes, provider):
     """The provider is on HTTPS and the console on HTTP, so they are different sites for SameSite cookies."""
-    subject = administrator(nodes[0], provider, "lea")
+    subject = employee(nodes[0], provider, "lea")
+    appoint(nodes[0], "lea")
     with contextlib.closing(WebBrowser(accepts_any_certificate=True)) as browser:
 
         def wait_for(words):
@@ -561,6 +668,9 @@ def test_chromium_follows_the_login_across_sites(nodes, provider):
         browser.wait("return document.querySelector('[name=subject]') !== null")
         browser.type("[name=subject]", subject)
         browser.click("button")
+        wait_for("Confirm your account")
+        browser.type("#password", "secret")
+        browser.click("button.main")
         wait_for("Logged in as lea")
         assert browser.run("return location.pathname") == "/console/about"
         # As after the Back button: the provider answers the completed login again.

@@ -15,6 +15,8 @@ pub(crate) enum Cookie {
     SelfService,
     /// The single sign-ons that are under way at the provider.
     Flow,
+    /// The single sign-on that waits for the account's password.
+    Confirmation,
     /// A flash message for the next page.
     Flash,
     Theme,
@@ -30,6 +32,8 @@ impl Cookie {
             (Self::SelfService, false) => "hearth-self",
             (Self::Flow, true) => "__Host-hearth-oidc",
             (Self::Flow, false) => "hearth-oidc",
+            (Self::Confirmation, true) => "__Host-hearth-confirm",
+            (Self::Confirmation, false) => "hearth-confirm",
             (Self::Flash, true) => "__Host-hearth-said",
             (Self::Flash, false) => "hearth-said",
             (Self::Theme, true) => "__Host-hearth-theme",

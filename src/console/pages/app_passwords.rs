@@ -59,7 +59,10 @@ pub(crate) async fn handle(
         return error_page(StatusCode::NOT_FOUND, "Single sign-on is not configured.");
     }
     let cookie = Cookie::SelfService.of(request, client.is_secure);
-    let Some(login) = cookie.and_then(|cookie| SelfService::from_cookie(&state, &cookie)) else {
+    let login = cookie.and_then(|cookie| SelfService::from_cookie(&state, &cookie));
+    // The account may have got a role since the login.
+    let login = login.filter(|login| !service.oidc.needs_confirmation(&state, &login.username));
+    let Some(login) = login else {
         return login::redirect_to_login(service, request, client);
     };
     let visit = Visit {

@@ -17,7 +17,7 @@
 //! settings        system properties and the LDAP directory
 //! integrations    administrators, API keys, webhooks and external components
 //! login, avatar   login and logout; avatar images
-//! sso             single sign-on with OpenID Connect
+//! sso, sso_…      single sign-on with OpenID Connect, and the password that confirms a binding
 //! app_passwords   the self-service page for users without administrative permissions
 //! ```
 
@@ -36,5 +36,6 @@ pub(crate) mod rooms;
 pub(crate) mod sessions;
 pub(crate) mod settings;
 pub(crate) mod sso;
+pub(crate) mod sso_confirmation;
 pub(crate) mod table;
 pub(crate) mod users;

@@ -3,7 +3,9 @@
 use actix_web::http::{StatusCode, header};
 use actix_web::{HttpRequest, HttpResponse};
 use hearth_service::Service;
-use hearth_service::oidc::{Callback, FLOW_LIFETIME, LoginError, SELF_SERVICE_PAGE, SignedIn};
+use hearth_service::oidc::{
+    CONFIRMATION_PAGE, Callback, FLOW_LIFETIME, LoginError, SELF_SERVICE_PAGE, SignedIn,
+};
 
 use super::login::{LoginPage, reload_page, safe_redirect_path};
 use crate::context::errors::PageError;
@@ -52,7 +54,20 @@ pub(crate) async fn callback(
         Err(LoginError::Expired) if is_logged_in => return redirect("./").finish(),
         Err(error) => return failure(service, request, client, "", error),
     };
-    let (cookie, value, to) = match completed.login {
+
+    let (cookie, to) = cookie_and_page(completed.login, client);
+    let mut response = response(StatusCode::OK);
+    response
+        .append_header((header::SET_COOKIE, cookie))
+        .append_header((header::SET_COOKIE, set_flows(&completed.cookie, client)));
+    // A redirect would continue the provider's cross-site navigation, in which browsers withhold the
+    // new `SameSite=Strict` cookie. A page of our own starts a same-site navigation.
+    html(response, layout::forward(&to))
+}
+
+/// The `Set-Cookie` value for a login, and the page that it leads to.
+pub(super) fn cookie_and_page(login: SignedIn, client: &Client) -> (String, String) {
+    let (cookie, value, to) = match login {
         SignedIn::Console { token, return_to } => (
             Cookie::Login,
             token,
@@ -63,17 +78,11 @@ pub(crate) async fn callback(
             login.to_cookie(),
             SELF_SERVICE_PAGE.to_owned(),
         ),
+        SignedIn::Unconfirmed { cookie } => {
+            (Cookie::Confirmation, cookie, CONFIRMATION_PAGE.to_owned())
+        }
     };
-    let mut response = response(StatusCode::OK);
-    response
-        .append_header((
-            header::SET_COOKIE,
-            cookie.set(&value, client.is_secure, None),
-        ))
-        .append_header((header::SET_COOKIE, set_flows(&completed.cookie, client)));
-    // A redirect would continue the provider's cross-site navigation, in which browsers withhold the
-    // new `SameSite=Strict` cookie. A page of our own starts a same-site navigation.
-    html(response, layout::forward(&to))
+    (cookie.set(&value, client.is_secure, None), to)
 }
 
 /// The cookie with the browser's logins that are under way.
@@ -88,21 +97,24 @@ fn set_flows(flows: &str, client: &Client) -> String {
 }
 
 /// Shows the login page with the reason, so that the user can try again or use a password.
-fn failure(
+pub(super) fn failure(
     service: &Service,
     request: &HttpRequest,
     client: &Client,
     to: &str,
     error: LoginError,
 ) -> HttpResponse {
+    LoginPage::new(service, request, client, to).failed(&page_error(error), "")
+}
+
+pub(super) fn page_error(error: LoginError) -> PageError {
     let text = format!("Single sign-on failed: {error}.");
-    let fault = match error {
+    match error {
         LoginError::NotConfigured => PageError::new(StatusCode::NOT_FOUND, text),
         LoginError::Expired => PageError::new(StatusCode::BAD_REQUEST, text),
         LoginError::Throttled(_) => PageError::new(StatusCode::TOO_MANY_REQUESTS, text),
         LoginError::Refused { .. } => PageError::new(StatusCode::UNAUTHORIZED, text),
         LoginError::Provider(_) => PageError::new(StatusCode::BAD_GATEWAY, text),
         LoginError::Service(error) => error.into(),
-    };
-    LoginPage::new(service, request, client, to).failed(&fault, "")
+    }
 }

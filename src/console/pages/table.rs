@@ -85,6 +85,7 @@ const ACCOUNTS: Group = Group {
                 page!("user", read(Area::Users); user::show, user::act).actions_require(&[
                     ("appoint", Administrator),
                     ("dismiss", Administrator),
+                    ("bind", Administrator),
                     ("entrust", write(Area::Keys)),
                     ("release", write(Area::Keys)),
                     ("erase", write(Area::Privacy)),

@@ -8,10 +8,11 @@ use actix_web::http::{Method, StatusCode, header};
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use futures_util::future::LocalBoxFuture;
+use hearth_base::addresses::{ClientAddress, PROXY_ADVICE};
 use hearth_base::system;
 use hearth_base::telemetry::trace::{self, Phase};
 use hearth_http::{Connections, HttpService, HttpSpan, Settings};
-use hearth_service::oidc::{CALLBACK_PAGE, LOGIN_PAGE, SELF_SERVICE_PAGE};
+use hearth_service::oidc::{CALLBACK_PAGE, CONFIRMATION_PAGE, LOGIN_PAGE, SELF_SERVICE_PAGE};
 
 use super::{dispatch, live};
 use crate::assets::Asset;
@@ -23,7 +24,7 @@ use crate::http::headers::{redirect, response};
 use crate::http::origin::{self, Client};
 use crate::pages::cluster::backup;
 use crate::pages::table::SITE;
-use crate::pages::{app_passwords, avatar, compliance, login, sso};
+use crate::pages::{app_passwords, avatar, compliance, login, sso, sso_confirmation};
 use crate::state::Console;
 use crate::ui::layout::error_page;
 
@@ -39,6 +40,7 @@ enum Route {
     Login,
     SsoLogin,
     SsoCallback,
+    SsoConfirmation,
     /// It has a login of its own.
     AppPasswords,
     Logout,
@@ -61,6 +63,7 @@ impl Route {
             "login" => Self::Login,
             LOGIN_PAGE => Self::SsoLogin,
             CALLBACK_PAGE => Self::SsoCallback,
+            CONFIRMATION_PAGE => Self::SsoConfirmation,
             SELF_SERVICE_PAGE => Self::AppPasswords,
             "logout" => Self::Logout,
             "theme" => Self::Theme,
@@ -85,6 +88,7 @@ impl Route {
             Self::Login => "login",
             Self::SsoLogin => LOGIN_PAGE,
             Self::SsoCallback => CALLBACK_PAGE,
+            Self::SsoConfirmation => CONFIRMATION_PAGE,
             Self::AppPasswords => SELF_SERVICE_PAGE,
             Self::Logout => "logout",
             Self::Theme => "theme",
@@ -167,10 +171,11 @@ impl Console {
             .auth
             .allows_address(&self.service.local(), client.address)
         {
-            return error_page(
-                StatusCode::FORBIDDEN,
-                "Access from your IP address is not allowed.",
-            );
+            let reason = match client.address {
+                ClientAddress::BehindProxy(_) => PROXY_ADVICE,
+                _ => "Access from your IP address is not allowed.",
+            };
+            return error_page(StatusCode::FORBIDDEN, reason);
         }
         let is_form = *request.method() == Method::POST;
         if !is_form && !matches!(*request.method(), Method::GET | Method::HEAD) {
@@ -198,6 +203,10 @@ impl Console {
             Route::SsoCallback => {
                 let _authentication = trace::phase(Phase::Authentication);
                 sso::callback(&self.service, &request, &client).await
+            }
+            Route::SsoConfirmation => {
+                let _authentication = trace::phase(Phase::Authentication);
+                sso_confirmation::handle(&self.service, &request, payload, &client).await
             }
             Route::AppPasswords => {
                 app_passwords::handle(&self.service, &request, payload, &client).await

@@ -25,7 +25,15 @@ pub struct OidcCheck {
     pub check: Check,
 }
 
-/// The accounts that have used single sign-on.
+/// The user at the provider in `oidc.issuer` whom an account belongs to.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct OidcBindingRequest {
+    /// The claim `sub`. The console shows it to a user whose binding needs a confirmation.
+    pub subject: String,
+}
+
+/// The accounts that are bound to an identity.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct OidcBindings {
     pub bindings: Vec<OidcBinding>,
@@ -43,6 +51,8 @@ pub(crate) struct OidcBinding {
     pub subject: String,
     /// When the account was bound.
     pub since: DateTime,
-    /// When it last used single sign-on.
+    /// When it last used single sign-on. Until it has, this equals `since`.
     pub last_login: DateTime,
+    /// Whether single sign-on takes the account even if it has a role.
+    pub confirmed: bool,
 }

@@ -2,7 +2,9 @@
 
 use super::prelude::*;
 use crate::bodies::DateTime;
-use crate::bodies::oidc::{OidcBinding, OidcBindings, OidcCheck, OidcCheckRequest};
+use crate::bodies::oidc::{
+    OidcBinding, OidcBindingRequest, OidcBindings, OidcCheck, OidcCheckRequest,
+};
 
 /// Test the OpenID Connect settings step by step.
 ///
@@ -38,15 +40,41 @@ async fn list(call: &Call) -> Result<JsonListing<OidcBindings>> {
             subject: binding.identity.subject.to_string(),
             since: DateTime(binding.since),
             last_login: DateTime(binding.last_login),
+            confirmed: binding.is_confirmed(),
         });
     let bindings = bindings.collect();
     Ok(JsonListing(OidcBindings { bindings }))
 }
 
+/// Bind an account to a subject, or confirm that binding.
+///
+/// Single sign-on takes an account with a role only after this, or after its user has entered the account's password.
+/// Only administrators without limits can call this endpoint, and not for their own account. It replaces nothing: if the
+/// account or the subject has another binding, remove that first.
+///
+/// ```json
+/// {"subject": "5f0c7c1e-8d7b-4b0e-9a53-2f6d1c0e7a41"}
+/// ```
+///
+/// # Errors
+/// - `UserNotFound`
+/// - `NotAllowed`
+#[endpoint(PUT "/hearth/v1/oidc/bindings/{username}", OIDC_BINDINGS, no_version)]
+async fn bind(
+    call: &Call,
+    Path(user): Path<LocalUser>,
+    Json(request): Json<OidcBindingRequest>,
+) -> Result<Done> {
+    let oidc = &call.service.oidc;
+    let bound = oidc.bind(&call.caller, user.name.clone(), &request.subject);
+    bound.await.reword(user.missing())?;
+    Ok(Done)
+}
+
 /// Remove the binding of an account.
 ///
 /// Also ends the user's console logins, and revokes their app passwords and login tokens. The next single sign-on whose
-/// username claim names the account binds it again. It is not an error if the account has no binding.
+/// username claim names the account binds it again, after a confirmation if it has a role. It is not an error if the account has no binding.
 ///
 /// # Errors
 /// - `UserNotFound`

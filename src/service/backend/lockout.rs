@@ -6,6 +6,7 @@
 use hearth_base::jid::{Domain, Localpart};
 use hearth_state::atomic::{self, AdminAccess, AdminLockout};
 use hearth_state::budget::{Budget, Cost};
+use hearth_state::identities::BindingStatus;
 use hearth_state::properties::{OIDC, OIDC_EXCLUDED};
 use hearth_state::{Command, Proposal, Refusal, State, groups};
 
@@ -14,7 +15,6 @@ use crate::caller::DryRun;
 use crate::oidc_settings::Settings;
 use crate::properties::{
     ALL, API_AUTH, API_ENABLED, AuthKinds, OIDC_REQUIRED_FOR_ADMINS, displayed_stored_value,
-    is_allowed_address,
 };
 use crate::{Caller, ServiceError};
 
@@ -60,7 +60,7 @@ impl Backend {
 
         let access = |state: &State| AdminAccess::of(state, &caller.authority, domain);
         let by_role = access(before).lockout(access(after));
-        by_role.or(closes_api(caller, before, after).then_some(AdminLockout::OwnRole))
+        by_role.or(closes_api(self, caller, before, after).then_some(AdminLockout::OwnRole))
     }
 }
 
@@ -118,7 +118,9 @@ fn has_signed_on(state: &State, name: &Localpart) -> bool {
     let (Some(binding), Some(settings)) = (state.identities.of(name), Settings::of(state)) else {
         return false;
     };
-    *binding.identity.issuer == *settings.issuer && !settings.is_excluded(name)
+    binding.status == BindingStatus::Confirmed
+        && *binding.identity.issuer == *settings.issuer
+        && !settings.is_excluded(name)
 }
 
 /// The settings of single sign-on, except those that say who uses it.
@@ -130,7 +132,7 @@ fn provider_settings(state: &State) -> impl Iterator<Item = Option<String>> {
 }
 
 /// Whether the API's settings no longer admit the caller. They do not apply to the local socket.
-fn closes_api(caller: &Caller, before: &State, after: &State) -> bool {
+fn closes_api(backend: &Backend, caller: &Caller, before: &State, after: &State) -> bool {
     let has_password = caller.authority.account().is_some();
     let takes_credentials = |state: &State| match API_AUTH.get(state) {
         AuthKinds::None => false,
@@ -142,7 +144,7 @@ fn closes_api(caller: &Caller, before: &State, after: &State) -> bool {
 
     let admits = |state: &State| {
         API_ENABLED.get(state)
-            && is_allowed_address(state, caller.address)
+            && backend.allows_address(state, caller.address)
             && takes_credentials(state)
     };
     caller.authenticated.is_some() && admits(before) && !admits(after)

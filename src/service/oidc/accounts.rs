@@ -1,11 +1,10 @@
 //! Which account an identity logs in to, the removal of bindings, and self-service logins.
 
-use std::net::IpAddr;
-
 use data_encoding::BASE64URL_NOPAD;
+use hearth_base::addresses::ClientAddress;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::Localpart;
-use hearth_state::identities::Command as Change;
+use hearth_state::identities::{Command as Change, Identity};
 use hearth_state::{Command, State};
 
 use super::jwt::{Claims, quoted};
@@ -47,7 +46,7 @@ impl SelfService {
     }
 
     /// The user, acting on their own account.
-    pub fn caller(&self, from: IpAddr) -> Caller {
+    pub fn caller(&self, from: ClientAddress) -> Caller {
         Caller::new(&self.username, from, VIA)
     }
 }
@@ -80,6 +79,22 @@ pub(super) fn account_to_bind(
     })
 }
 
+/// An audit entry that names the identity of an account.
+pub(super) fn audit_text(
+    summary: String,
+    username: &Localpart,
+    identity: &Identity,
+    note: Option<&str>,
+) -> AuditText {
+    let mut details = vec![
+        format!("issuer = {}", identity.issuer),
+        format!("subject = {}", identity.subject),
+    ];
+    details.extend(note.map(str::to_owned));
+
+    AuditText::with_details(summary, details).personal(&[username], "subject = ", &identity.subject)
+}
+
 impl OidcManager {
     /// Removes the binding of an account, if it has one, and ends its console logins. Its next
     /// single sign-on binds it again.
@@ -100,7 +115,11 @@ impl OidcManager {
     ///
     /// # Errors
     /// The cluster is unavailable.
-    pub async fn log_out(&self, login: &SelfService, from: IpAddr) -> Result<(), ServiceError> {
+    pub async fn log_out(
+        &self,
+        login: &SelfService,
+        from: ClientAddress,
+    ) -> Result<(), ServiceError> {
         let text = AuditText::new("logged out of the app password page");
         let end = Command::Identities(Change::LogOut(login.username.clone()));
         self.backend

@@ -8,12 +8,10 @@ use std::time::Duration;
 
 use data_encoding::BASE64URL_NOPAD;
 use hearth_base::clock::Timestamp;
-use hearth_base::ids;
-use hearth_base::secrets::ScramHash;
-use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
+use super::sealing::SealingKey;
 use crate::ServiceError;
 use crate::auth::console_logins::new_token;
 use crate::oidc_settings::Settings;
@@ -25,6 +23,7 @@ const MAX_RETURN_PATH_BYTES: usize = 1024;
 /// The oldest flows are dropped from a longer cookie. Browsers accept 4,096 bytes.
 const MAX_COOKIE_BYTES: usize = 3072;
 const SEPARATOR: &str = ".";
+const COOKIE_KIND: &str = "flow";
 
 /// The sealed flows in a cookie.
 pub(super) fn sealed_flows(cookie: &str) -> impl Iterator<Item = &str> {
@@ -93,18 +92,7 @@ impl Flow {
         cluster_key: &str,
         settings: &Settings,
     ) -> Result<String, ServiceError> {
-        let failed = || ServiceError::internal("cannot seal the login cookie");
-        let nonce: [u8; NONCE_LEN] = ids::random_bytes().map_err(ServiceError::internal)?;
-        let mut bytes = serde_json::to_vec(self).map_err(ServiceError::internal)?;
-        key(cluster_key, settings)
-            .ok_or_else(failed)?
-            .seal_in_place_append_tag(
-                Nonce::assume_unique_for_key(nonce),
-                Aad::empty(),
-                &mut bytes,
-            )
-            .map_err(|_| failed())?;
-        Ok(BASE64URL_NOPAD.encode(&[&nonce[..], &bytes].concat()))
+        SealingKey::new(COOKIE_KIND, cluster_key, settings).seal(self)
     }
 
     /// `None` if the text was not sealed by this cluster for this provider, or has expired.
@@ -114,26 +102,9 @@ impl Flow {
         settings: &Settings,
         now: Timestamp,
     ) -> Option<Self> {
-        let mut bytes = BASE64URL_NOPAD.decode(sealed.as_bytes()).ok()?;
-        let (nonce, rest) = bytes.split_first_chunk_mut::<NONCE_LEN>()?;
-        let nonce = Nonce::assume_unique_for_key(*nonce);
-        let json = key(cluster_key, settings)?
-            .open_in_place(nonce, Aad::empty(), rest)
-            .ok()?;
-        let flow: Self = serde_json::from_slice(json).ok()?;
+        let flow: Self = SealingKey::new(COOKIE_KIND, cluster_key, settings).open(sealed)?;
         (now < flow.expires).then_some(flow)
     }
-}
-
-/// The key depends on the issuer, so that a code of one provider is never sent to its successor.
-fn key(cluster_key: &str, settings: &Settings) -> Option<LessSafeKey> {
-    if cluster_key.is_empty() {
-        return None;
-    }
-    let purpose = format!("OpenID Connect flow {}", settings.issuer);
-    let bytes = ScramHash::Sha256.hmac(cluster_key.as_bytes(), purpose.as_bytes());
-    let key = UnboundKey::new(&CHACHA20_POLY1305, &bytes).ok()?;
-    Some(LessSafeKey::new(key))
 }
 
 #[cfg(test)]

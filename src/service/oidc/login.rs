@@ -1,24 +1,24 @@
 //! Console logins by the authorization code flow with PKCE (OpenID Connect Core §3.1).
 
 use std::iter;
-use std::net::IpAddr;
 
+use hearth_base::addresses::ClientAddress;
 use hearth_base::clock::Timestamp;
 use hearth_base::secrets::Secret;
 use hearth_base::telemetry::LogRateLimit;
 use hearth_state::identities::{Access, Command as Change, Identity, Login};
-use hearth_state::{Command, State};
+use hearth_state::{Command, Credential, Refusal, State};
 
-use super::accounts::{VIA, account_to_bind};
+use super::accounts::{VIA, account_to_bind, audit_text};
 use super::flow::{Flow, cookie_of, sealed_flows};
 use super::jwt::{Claims, Token, TokenError, quoted};
 use super::provider::Metadata;
-use super::{OidcManager, SELF_SERVICE_PAGE, SelfService, VerifyError};
+use super::{OidcManager, PendingLogin, SELF_SERVICE_PAGE, SelfService, VerifyError};
 use crate::auth::console_logins::{hash, new_token};
 use crate::backend::Request;
 use crate::login_gate::{Claim, LoginRequest};
 use crate::oidc_settings::Settings;
-use crate::{AuditText, Caller, ServiceError};
+use crate::{Caller, ServiceError};
 
 /// The start of a login.
 pub struct Redirect {
@@ -47,8 +47,15 @@ pub struct Completed {
 
 /// What a login gives access to.
 pub enum SignedIn {
-    Console { token: String, return_to: String },
+    Console {
+        token: String,
+        return_to: String,
+    },
     SelfService(SelfService),
+    /// Only the page that asks for the account's password. The cookie holds the [`PendingLogin`].
+    Unconfirmed {
+        cookie: String,
+    },
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -140,7 +147,7 @@ impl OidcManager {
     pub async fn finish_login(
         &self,
         callback: &Callback<'_>,
-        from: IpAddr,
+        from: ClientAddress,
     ) -> Result<Completed, LoginError> {
         let gate = &self.login_gate;
         let request = |claim| LoginRequest::new(claim, from, VIA);
@@ -160,7 +167,7 @@ impl OidcManager {
     async fn sign_in(
         &self,
         callback: &Callback<'_>,
-        from: IpAddr,
+        from: ClientAddress,
     ) -> Result<Completed, LoginError> {
         let state = self.backend.read().await?;
         let settings = Settings::of(&state).ok_or(LoginError::NotConfigured)?;
@@ -183,51 +190,73 @@ impl OidcManager {
             return Err(LoginError::refused_user(&username, reason));
         }
 
-        let is_operator = self.auth.operator(&state, &username, from).is_some();
-        let access = match is_operator && flow.return_to != SELF_SERVICE_PAGE {
-            true => Access::Console,
-            false => Access::SelfService,
-        };
+        // The state machine checks the next two conditions again, but the second only in formats that store confirmations.
+        if may_bind && state.identities.of(&username).is_some() {
+            let mismatch = Refusal::IdentityMismatch(username.to_string());
+            return Err(LoginError::refused_user(&username, mismatch));
+        }
 
-        let token = new_token()?;
-        self.record_login(Login {
-            username: username.clone(),
-            identity,
-            may_bind,
-            access,
-            token: hash(&token),
-            address: from,
-        })
-        .await?;
+        let pending = PendingLogin::new(username, identity, may_bind, flow.return_to);
+        let login = if self.needs_confirmation(&state, &pending.username) {
+            let request = LoginRequest::new(Claim::user(&pending.username), from, VIA);
+            let reason = Refusal::BindingUnconfirmed(pending.username.to_string()).to_string();
+            self.login_gate.record_denial(request, &reason).await;
 
-        let login = match access {
-            Access::Console => SignedIn::Console {
-                token,
-                return_to: flow.return_to,
-            },
-            Access::SelfService => SignedIn::SelfService(SelfService { username, token }),
+            let cookie = pending.to_cookie(&self.backend.external_keys, &state, &settings)?;
+            SignedIn::Unconfirmed { cookie }
+        } else {
+            self.admit(&state, &pending, None, from).await?
         };
         Ok(Completed { login, cookie })
     }
 
-    /// Replicates and audits a login. If the state machine refuses it, it counts as a failed login.
-    async fn record_login(&self, login: Login) -> Result<(), LoginError> {
-        let username = login.username.clone();
-        let caller = Caller::new(&username, login.address, VIA);
-        let text = audit_text(&login);
+    /// Replicates and audits a login. `password` is the account's, if the user has entered it.
+    pub(super) async fn admit(
+        &self,
+        state: &State,
+        pending: &PendingLogin,
+        password: Option<Credential>,
+        from: ClientAddress,
+    ) -> Result<SignedIn, LoginError> {
+        let username = pending.username.clone();
+        let is_operator = self.auth.operator(state, &username, from).is_some();
+        let (access, opened) = match is_operator && pending.return_to != SELF_SERVICE_PAGE {
+            true => (Access::Console, "admin console"),
+            false => (Access::SelfService, "app password page"),
+        };
 
-        let command = Command::Identities(Change::LogIn(login));
-        match self
-            .backend
-            .execute(Request::audited(&caller, text, command))
-            .await
-        {
-            Ok(()) => Ok(()),
+        let summary = format!("logged in to the {opened}");
+        let note = password.map(|_| "the account's password has confirmed the binding");
+        let text = audit_text(summary, &username, &pending.identity, note);
+
+        let token = new_token()?;
+        let command = Command::Identities(Change::LogIn(Login {
+            username: username.clone(),
+            identity: pending.identity.clone(),
+            may_bind: pending.may_bind,
+            access,
+            token: hash(&token),
+            address: from.ip(),
+            password: password.filter(|_| state.rules().confirms_bindings()),
+        }));
+
+        let caller = Caller::new(&username, from, VIA);
+        let request = Request::audited(&caller, text, command);
+        match self.backend.execute(request).await {
+            Ok(()) => {}
             Err(ServiceError::Refused(refusal)) => {
-                Err(LoginError::refused_user(&username, refusal))
+                return Err(LoginError::refused_user(&username, refusal));
             }
-            Err(error) => Err(error.into()),
+            Err(error) => return Err(error.into()),
         }
+
+        Ok(match access {
+            Access::Console => SignedIn::Console {
+                token,
+                return_to: pending.return_to.clone(),
+            },
+            Access::SelfService => SignedIn::SelfService(SelfService { username, token }),
+        })
     }
 
     /// Redeems the code, and returns who the provider says that the user is.
@@ -301,21 +330,6 @@ impl OidcManager {
             )),
         }
     }
-}
-
-fn audit_text(login: &Login) -> AuditText {
-    let opened = match login.access {
-        Access::Console => "admin console",
-        Access::SelfService => "app password page",
-    };
-    let identity = &login.identity;
-    let details = [
-        format!("issuer = {}", identity.issuer),
-        format!("subject = {}", identity.subject),
-    ];
-
-    let text = AuditText::with_details(format!("logged in to the {opened}"), details);
-    text.personal(&[&login.username], "subject = ", &identity.subject)
 }
 
 /// The browser's flow that the callback answers, and the cookie for its other flows.

@@ -5,7 +5,9 @@
 //! sees only issuers and subjects.
 //!
 //! ```text
-//! login, flow     the authorization code flow; its secrets, sealed for a cookie
+//! login, flow     the authorization code flow, and its secrets
+//! confirmation    what an account with a role needs besides the provider's word
+//! sealing         keeps the state of a login in a cookie
 //! accounts        which account an identity logs in to; bindings and self-service logins
 //! bearer          API keys that are bound to JWTs
 //! check           tests the settings step by step
@@ -18,10 +20,12 @@ mod accounts;
 mod bearer;
 mod cache;
 mod check;
+mod confirmation;
 mod flow;
 mod jwt;
 mod login;
 mod provider;
+mod sealing;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,6 +39,7 @@ pub use self::accounts::SelfService;
 pub use self::bearer::JwtKey;
 use self::cache::ProviderCache;
 pub use self::check::Check;
+pub use self::confirmation::{CONFIRMATION_PAGE, PendingLogin};
 pub use self::flow::FLOW_LIFETIME;
 use self::jwt::{Claims, Token, TokenError};
 pub use self::login::{Callback, Completed, LoginError, Redirect, SignedIn};

@@ -61,6 +61,8 @@ pub enum Lookup {
     IsAdmin(BareJid),
     /// The shared secret of the API.
     SharedSecret,
+    /// Whether it is still the secret that the upgrade to format 8 has hashed.
+    HasMigratedSecret,
     /// The API key of this name.
     Key(String),
     /// The API key of this name, and the accounts of its holders.
@@ -95,6 +97,8 @@ pub enum Lookup {
     CommunicationRules,
     /// The whole collection, which is cheap to copy.
     AllGroups,
+    /// The list of those who administer the chat services or the PubSub service.
+    ServiceAdmins,
 }
 
 impl Lookup {
@@ -165,6 +169,8 @@ impl Lookup {
             | Self::HasDirectory
             | Self::IsAdminGroup(_)
             | Self::Welcome
+            | Self::ServiceAdmins
+            | Self::HasMigratedSecret
             | Self::SharedSecret => CollectionId::Properties,
             Self::PendingCleanups => CollectionId::Cleanups,
             Self::DailyUsage(_) => CollectionId::Messages,

@@ -53,6 +53,8 @@ impl Refusal {
             | PrivacyListNotFound(text)
             | PrivacyListInUse(text)
             | IdentityMismatch(text)
+            | BindingUnconfirmed(text)
+            | BindingExists(text)
             | JwtBoundToKey(text)
             | KeyHasNoSecret(text)
             | ComponentNotFound(text)

@@ -265,6 +265,12 @@ pub enum Refusal {
     )]
     #[serde(serialize_with = "Since::<8>::unit")]
     CreationWeakensRoom,
+    #[error("the account {0} has a role, and its binding to this identity is not confirmed")]
+    #[serde(serialize_with = "Since::<8>::variant")]
+    BindingUnconfirmed(String),
+    #[error("the binding of the account {0} conflicts with this one; remove it first")]
+    #[serde(serialize_with = "Since::<8>::variant")]
+    BindingExists(String),
 }
 
 impl Refusal {

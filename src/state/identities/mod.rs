@@ -2,6 +2,11 @@
 //!
 //! An account is bound at its first single sign-on, and found by its binding from then on. Names can
 //! be changed and reused at the provider; the pair of issuer and subject cannot.
+//!
+//! Some providers let users choose their names, so an account with a [role](roles) also needs a confirmation of its
+//! binding, even if it gets the role later.
+
+mod roles;
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -16,7 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
 use super::logins::TokenHash;
-use super::{Collection, Context, Effect, Lookup, Output, ReadSet, Records, Refusal};
+use super::{Collection, Context, Credential, Effect, Lookup, Output, ReadSet, Records, Refusal};
 
 /// The lifetime of a login to the self-service page.
 pub const SELF_SERVICE_LIFETIME: Duration = Duration::from_secs(30 * 60);
@@ -32,13 +37,41 @@ pub struct Identity {
 pub struct Binding {
     pub identity: Identity,
     pub since: Timestamp,
+    /// Equal to `since` until the first login.
     pub last_login: Timestamp,
     /// The user's login to the self-service page, and when it expires. It is not in
     /// [`crate::logins`], where ordinary users could evict the administrators' logins.
     self_service: Option<(TokenHash, Timestamp)>,
+    #[serde(with = "Since::<8>")]
+    pub status: BindingStatus,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum BindingStatus {
+    /// By the account's password or by an administrator. The bindings of older formats count as confirmed.
+    #[default]
+    Confirmed,
+    /// Only the provider's username claim has named the account.
+    Unconfirmed,
+    /// An administrator has made the binding, and its subject has not logged in yet.
+    Unused,
 }
 
 impl Binding {
+    fn new(identity: Identity, at: Timestamp, status: BindingStatus) -> Self {
+        Self {
+            identity,
+            since: at,
+            last_login: at,
+            self_service: None,
+            status,
+        }
+    }
+
+    pub fn is_confirmed(&self) -> bool {
+        self.status != BindingStatus::Unconfirmed
+    }
+
     /// Whether this token opens the self-service page at this time.
     pub fn accepts(&self, token: &TokenHash, at: Timestamp) -> bool {
         self.self_service
@@ -54,7 +87,7 @@ pub enum Access {
     SelfService,
 }
 
-/// A login that the provider has confirmed.
+/// A login that the provider has vouched for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Login {
     pub username: Localpart,
@@ -65,6 +98,9 @@ pub struct Login {
     pub access: Access,
     pub token: TokenHash,
     pub address: IpAddr,
+    /// The account's password, if the user has entered it to confirm the binding.
+    #[serde(with = "Since::<8>")]
+    pub password: Option<Credential>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -78,6 +114,9 @@ pub enum Command {
     /// Removes a binding and ends the user's console logins. Does nothing if there is none.
     #[serde(serialize_with = "Since::<3>::variant")]
     Unbind(Localpart),
+    /// Makes a confirmed binding, or confirms the same one.
+    #[serde(serialize_with = "Since::<8>::variant")]
+    Bind((Localpart, Identity)),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -121,26 +160,41 @@ impl Identities {
 
     fn log_in(&mut self, cx: &Context, login: Login, reads: &ReadSet) -> Result<Output, Refusal> {
         let username = login.username;
-        if reads.user(&username).is_none() {
+        let Some(user) = reads.user(&username) else {
             return Err(Refusal::UserNotFound(username.to_string()));
-        }
+        };
         if reads.is_locked(&username) {
             return Err(Refusal::UserLocked(username.to_string()));
         }
+
         let mut output = Output::default();
         let mut binding = match self.of(&username) {
             Some(binding) if binding.identity == login.identity => binding.clone(),
             None if login.may_bind && self.user(&login.identity).is_none() => {
                 output.note = Some("first login: the account is now bound to this identity".into());
-                Binding {
-                    identity: login.identity,
-                    since: cx.at,
-                    last_login: cx.at,
-                    self_service: None,
-                }
+                let status = match cx.rules().confirms_bindings() {
+                    true => BindingStatus::Unconfirmed,
+                    false => BindingStatus::Confirmed,
+                };
+                Binding::new(login.identity, cx.at, status)
             }
             _ => return Err(Refusal::IdentityMismatch(username.to_string())),
         };
+
+        if login
+            .password
+            .is_some_and(|password| password != Credential::of_account(user))
+        {
+            return Err(Refusal::CredentialsChanged);
+        }
+
+        let jid = BareJid::new(Some(&username), &cx.domain);
+        if login.password.is_some() || binding.is_confirmed() {
+            binding.status = BindingStatus::Confirmed;
+        } else if roles::has_role(user, &jid, cx.at, reads) {
+            return Err(Refusal::BindingUnconfirmed(username.to_string()));
+        }
+
         binding.last_login = cx.at;
         match login.access {
             Access::Console => output.effects.push(Effect::ConsoleLoginBegun {
@@ -155,18 +209,41 @@ impl Identities {
         self.insert(username, binding);
         Ok(output)
     }
+
+    /// Never replaces a binding: only its removal ends what the old identity has obtained.
+    fn bind(&mut self, cx: &Context, name: Localpart, identity: Identity) -> Result<(), Refusal> {
+        if let Some(other) = self.user(&identity).filter(|other| **other != name) {
+            return Err(Refusal::BindingExists(other.to_string()));
+        }
+
+        match self.by_user.get_mut(&name) {
+            Some(binding) if binding.identity != identity => {
+                return Err(Refusal::BindingExists(name.to_string()));
+            }
+            Some(binding) if binding.is_confirmed() => {}
+            Some(binding) => binding.status = BindingStatus::Confirmed,
+            None => self.insert(name, Binding::new(identity, cx.at, BindingStatus::Unused)),
+        }
+        Ok(())
+    }
 }
 
 impl Collection for Identities {
     type Command = Command;
 
-    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
+    fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
         match command {
-            Command::LogIn(Login { username, .. }) => vec![
-                Lookup::User(username.clone()),
-                Lookup::IsLocked(username.clone()),
-            ],
-            Command::Unbind(username) => vec![Lookup::User(username.clone())],
+            Command::LogIn(Login { username, .. }) => {
+                let mut lookups = vec![
+                    Lookup::User(username.clone()),
+                    Lookup::IsLocked(username.clone()),
+                ];
+                lookups.extend(roles::lookups(BareJid::new(Some(username), &cx.domain)));
+                lookups
+            }
+            Command::Unbind(username) | Command::Bind((username, _)) => {
+                vec![Lookup::User(username.clone())]
+            }
             Command::LogOut(_) => Vec::new(),
         }
     }
@@ -183,8 +260,14 @@ impl Collection for Identities {
                 self.end_self_service(&username);
                 Ok(Output::default())
             }
-            Command::Unbind(username) if reads.user(&username).is_none() => {
+            Command::Unbind(username) | Command::Bind((username, _))
+                if reads.user(&username).is_none() =>
+            {
                 Err(Refusal::UserNotFound(username.to_string()))
+            }
+            Command::Bind((username, identity)) => {
+                self.bind(cx, username, identity)?;
+                Ok(Output::default())
             }
             Command::Unbind(username) => Ok(match self.remove(&username) {
                 Some(_) => Output::with_effect(Effect::IdentityUnbound(username)),
@@ -266,7 +349,13 @@ pub mod arbitrary {
             access: Access::SelfService,
             token: [1; 32],
             address: Ipv4Addr::LOCALHOST.into(),
+            password: None,
         }
+    }
+
+    pub fn bind(username: Localpart, subject: &str) -> Command {
+        let login = login(username, subject);
+        Command::Bind((login.username, login.identity))
     }
 
     #[inline]
@@ -279,6 +368,7 @@ pub mod arbitrary {
             }),
             1 => user().prop_map(Command::LogOut),
             1 => user().prop_map(Command::Unbind),
+            1 => (user(), "[12]").prop_map(|(user, subject)| bind(user, &subject)),
         ]
         .boxed()
     }

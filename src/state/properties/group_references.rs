@@ -11,13 +11,14 @@ use crate::{Context, Event, Output};
 impl Properties {
     /// Whether the members of a group administer the server or one of its services.
     pub fn is_privileged_group(&self, group: &str) -> bool {
-        let lists = [MUC_SYSADMINS, PUBSUB_SYSADMINS]
-            .into_iter()
-            .filter_map(|key| self.value(key));
         self.is_admin_group(group)
-            || lists
-                .flat_map(entries)
-                .any(|entry| names_group(entry, group))
+            || entries(&self.service_admins()).any(|entry| names_group(entry, group))
+    }
+
+    /// The users and groups that administer the chat services or the PubSub service, separated by commas.
+    pub(crate) fn service_admins(&self) -> String {
+        let lists = [MUC_SYSADMINS, PUBSUB_SYSADMINS].map(|key| self.value(key));
+        lists.map(Option::unwrap_or_default).join(",")
     }
 
     pub(super) fn rename_group(

@@ -12,6 +12,8 @@ mod edit;
 mod group_references;
 mod key_filter;
 mod legacy_formats;
+mod secret_names;
+mod shared_secret;
 #[cfg(test)]
 mod tests;
 
@@ -25,6 +27,8 @@ use serde::{Deserialize, Serialize};
 use self::admins::AdminList;
 pub use self::edit::{Edit, MAX_EDITS};
 use self::key_filter::KeyFilter;
+pub use self::secret_names::is_secret;
+use self::shared_secret::SecretStorage;
 use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
 use super::known_networks::Principal;
@@ -183,14 +187,6 @@ pub fn canonical_key(key: &str) -> &str {
     key.strip_suffix('.').unwrap_or(key).trim()
 }
 
-/// Whether the key names a password or secret. Such values cannot be read back.
-pub fn is_secret(key: &str) -> bool {
-    let key = key.to_lowercase();
-    ["passwd", "password", "cookiekey", "secret", "masterkey"]
-        .iter()
-        .any(|word| key.contains(word))
-}
-
 /// All stored properties.
 #[derive(Clone, Debug, Default)]
 pub struct Properties {
@@ -201,6 +197,7 @@ pub struct Properties {
     /// The members of the group that [`ADMIN_GROUP`] names.
     group: OrdSet<BareJid>,
     admin_list: AdminList,
+    secret_storage: SecretStorage,
 }
 
 impl Properties {
@@ -270,7 +267,7 @@ impl Properties {
     }
 
     /// The cluster's secret, which no interface shows or changes. Entity tags, occupant ids and the
-    /// salts of nonexistent accounts are derived from it.
+    /// salts of nonexistent accounts are derived from it. Backups have it, so no credential may be.
     pub fn cluster_key(&self) -> &str {
         let key = self.key.as_deref();
         key.or_else(|| self.value(CLUSTER_KEY)).unwrap_or_default()
@@ -304,13 +301,13 @@ impl Properties {
     }
 
     /// Sets a property, and notes its old value for the audit log.
-    fn change(&mut self, key: String, value: String) -> Result<Output, Refusal> {
+    fn change(&mut self, cx: &Context, key: String, value: String) -> Result<Output, Refusal> {
         let old = self.stored.get(&key);
         if old.is_none() && self.stored.len() >= MAX_PROPERTIES {
             return Err(Refusal::TooManyProperties);
         }
         let encrypted = old.is_some_and(|old| old.encrypted);
-        let masked = encrypted || is_secret(&key);
+        let masked = self.is_hidden(&key, cx.rules());
         let was = old.map_or_else(|| "not set".into(), |old| quoted(&old.value, masked));
         let is = quoted(&value, masked);
         Ok(Output {
@@ -373,20 +370,20 @@ impl Properties {
 
     fn apply_command(&mut self, cx: &Context, command: Command) -> Result<Output, Refusal> {
         match command {
-            Command::Set { key, value } => self.change(canonical_key(&key).into(), value),
+            Command::Set { key, value } => self.change(cx, canonical_key(&key).into(), value),
             Command::Update {
                 key, registered, ..
             } if !registered && !self.stored.contains_key(&key) => {
                 Err(Refusal::PropertyNotFound(key))
             }
-            Command::Update { key, value, .. } => self.change(key, value),
+            Command::Update { key, value, .. } => self.change(cx, key, value),
             Command::Delete { key, lenient, .. } if !lenient && !self.stored.contains_key(&key) => {
                 Err(Refusal::PropertyNotFound(key))
             }
             Command::Delete { key, refill, .. } => Ok(self.delete(&key, refill)),
             Command::SetAdminRole(role_change) => self.set_admin_role(cx, &role_change),
-            Command::Edit(edits) => self.edit(edits),
-            Command::Patch(values) => self.edit(self.edits_for(values)),
+            Command::Edit(edits) => self.edit(cx, edits),
+            Command::Patch(values) => self.edit(cx, self.edits_for(values)),
             Command::Seed(mut defaults) => {
                 if cx.rules().hides_cluster_key() {
                     defaults.retain(|(key, value)| !self.adopt_cluster_key(key, value));
@@ -450,7 +447,9 @@ impl Collection for Properties {
                 self.value(ARCHIVE_MAX_AGE)
                     .is_some_and(|days| !days.trim().is_empty()),
             ),
+            Lookup::HasMigratedSecret => LookupResult::Is(self.secret_migrated_at().is_some()),
             Lookup::HasDirectory => LookupResult::Is(self.has_directory()),
+            Lookup::ServiceAdmins => LookupResult::Text(Some(self.service_admins())),
             Lookup::IsAdminGroup(name) => LookupResult::Is(self.is_admin_group(name)),
             _ => LookupResult::Unknown,
         }
@@ -485,7 +484,7 @@ impl Collection for Properties {
         let retention = self.retention();
         let secret = value(SHARED_SECRET);
         let mut output = self.apply_command(cx, command)?;
-        if cx.rules().records_known_networks() && self.value(SHARED_SECRET) != secret.as_deref() {
+        if self.settle_secret(secret.as_deref()) && cx.rules().records_known_networks() {
             output
                 .effects
                 .push(Effect::SecretChanged(Principal::SharedSecret));
@@ -541,7 +540,7 @@ impl Collection for Properties {
             Effect::UserRenamed { from, to } => self.follow_account(cx, &from, Some(&to)),
             Effect::FirstAdminChecked(exists) => self.list_first_admin(&cx.domain, exists),
             Effect::FormatRaised { from, to } => {
-                self.migrate(from, to);
+                self.migrate(from, to, cx.at);
                 Output::default()
             }
             Effect::GroupChanged { name, joined, left }
@@ -605,7 +604,10 @@ impl Collection for Properties {
             .admin_list
             .name()
             .map(|name| hidden(ADMINS, name.into()));
-        Box::new(key.into_iter().chain(group).chain(admin_list).chain(stored))
+        let secret_storage = self.secret_storage.encode();
+        let secret_storage = secret_storage.map(|text| hidden(SHARED_SECRET, text));
+        let internal = [key, group, admin_list, secret_storage];
+        Box::new(internal.into_iter().flatten().chain(stored))
     }
 
     fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
@@ -615,6 +617,8 @@ impl Collection for Properties {
             self.group = members.filter_map(|jid| BareJid::parse(jid).ok()).collect();
         } else if stored.hidden && key == ADMINS {
             self.admin_list = AdminList::named(&stored.value);
+        } else if stored.hidden && key == SHARED_SECRET {
+            self.secret_storage = SecretStorage::decode(&stored.value);
         } else if stored.hidden {
             self.key = Some(stored.value.into());
         } else {

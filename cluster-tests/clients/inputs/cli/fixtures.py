@@ -126,6 +126,7 @@ FIXTURES: dict[str, Fixture] = {
     "message search": Fixture(forms=beside("--participant"), samples={"--file": NEW}),
     "message send": Fixture(given("TEXT", "--to"), forms=({"--to": OMITTED, "--group": SAMPLE},)),
     "message watch": Fixture(follows=True),
+    "oidc bind": Fixture(given("--subject")),
     "oidc check": Fixture(statuses=CHECKS),
     "pubsub delete": Fixture(samples=NODES),
     "pubsub items": Fixture(samples=NODES),

@@ -3,8 +3,10 @@
 use hearth_base::jid::Localpart;
 use hearth_base::scopes::Area;
 use hearth_service::explain::lock_reason;
+use hearth_service::oidc::Settings;
 use hearth_service::patch::Patch;
 use hearth_service::users::Account;
+use hearth_state::identities::BindingStatus;
 use hearth_state::users::User;
 use hearth_state::{Item, State};
 use maud::{Markup, html};
@@ -35,6 +37,9 @@ pub(super) async fn tab(call: &Call, name: &Localpart, user: &User) -> Markup {
                 section.panel { h2 { "Profile" } (profile_form(call, name, user)) }
                 section.panel { h2 { "Password" } (credentials::password_form(call, name)) }
                 section.panel { h2 { "Rename" } (rename_form(call, name)) }
+            }
+            @if may_confirm_binding(call, name) {
+                section.panel { h2 { "Single sign-on" } (binding_form(call, name)) }
             }
         }
         @if is_managed { p.quiet { "Name, email and password are managed in the directory." } }
@@ -67,7 +72,9 @@ fn facts(call: &Call, name: &Localpart, user: &User, may_edit: bool) -> Markup {
             }
             @if let Some(binding) = binding {
                 div { dt { "Single sign-on identity" } dd.mono { (&*binding.identity.subject) " at " (&*binding.identity.issuer) } }
-                div { dt { "Last single sign-on" } dd { (time(binding.last_login)) } }
+                @if binding.status != BindingStatus::Unused {
+                    div { dt { "Last single sign-on" } dd { (time(binding.last_login)) } }
+                }
             }
             @if let Some(entry) = &user.entry {
                 div { dt { "Directory entry" } dd.mono { (entry.dn) } }
@@ -128,6 +135,27 @@ fn rename_form(call: &Call, name: &Localpart) -> Markup {
     call.form("form", "user", "rename", content)
 }
 
+fn may_confirm_binding(call: &Call, name: &Localpart) -> bool {
+    let is_offered = Settings::of(&call.state).is_some_and(|settings| !settings.is_excluded(name));
+    is_offered
+        && call.may_send("user", "bind")
+        && *name != call.viewer.operator.name
+        && call.service().oidc.needs_confirmation(&call.state, name)
+}
+
+/// The field is empty even if the account has an unconfirmed binding, because that may be somebody else's.
+fn binding_form(call: &Call, name: &Localpart) -> Markup {
+    let content = html! {
+        p { "This account has a role, so single sign-on takes it only after a confirmation, here or with its password." }
+        input type="hidden" name="name" value=(name);
+        label for="subject" { "Subject" }
+        input id="subject" name="subject" value=(call.field_value("subject", "")) required maxlength="255" autocomplete="off" autocapitalize="none" aria-describedby="subject-hint";
+        p.hint id="subject-hint" { "The user sees it after a single sign-on. Make sure that it comes from them: it gets this account." }
+        (call.button("", "Confirm the identity"))
+    };
+    call.form("form", "user", "bind", content)
+}
+
 fn describe(user: &User) -> String {
     let [full, mail] = [&user.name, &user.email].map(|text| text.as_deref().unwrap_or("(none)"));
     format!("Full name: {full}\nEmail: {mail}")
@@ -178,6 +206,15 @@ pub(super) async fn rename(call: &Call, name: &Localpart) -> Result<FormOutcome>
         page(&to),
         format!("{} was renamed to {}.", shown(name), shown(&to)),
     ))
+}
+
+pub(super) async fn bind(call: &Call, name: &Localpart) -> Result<FormOutcome> {
+    let subject = call.form.get("subject").trim();
+    let oidc = &call.service().oidc;
+    oidc.bind(&call.caller(), name.clone(), subject).await?;
+
+    let text = format!("The identity of {} is confirmed.", shown(name));
+    Ok(FormOutcome::flash(page(name), text))
 }
 
 pub(super) async fn lock(call: &Call, name: &Localpart) -> Result<FormOutcome> {

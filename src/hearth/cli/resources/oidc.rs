@@ -41,7 +41,14 @@ static VERBS: &[Verb] = &[
         ("SUBJECT", "subject"),
         ("ISSUER", "issuer"),
         ("LAST LOGIN", "lastLogin"),
+        ("CONFIRMED", "confirmed"),
     ]),
+    verb(
+        "bind",
+        "Bind another user's account to a subject at the provider, or confirm that binding",
+        &api::oidc::BIND,
+    )
+    .overrides(&[("/subject", |arg| arg.required(true))]),
     verb(
         "unbind",
         "Remove the bindings of accounts; their next single sign-on binds them again",

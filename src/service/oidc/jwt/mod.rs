@@ -36,7 +36,7 @@ pub(super) const ALGORITHMS: [(&str, Algorithm); 4] = [
 const MAX_CLOCK_SKEW: Duration = Duration::from_secs(30);
 const MAX_TOKEN_BYTES: usize = 32 * 1024;
 /// The limit of OpenID Connect Core §2.
-const MAX_SUBJECT_BYTES: usize = 255;
+pub(super) const MAX_SUBJECT_BYTES: usize = 255;
 /// How many characters of a foreign value an error message repeats.
 const MAX_QUOTED_CHARS: usize = 200;
 

@@ -201,6 +201,7 @@ pub(super) fn builders() -> Vec<Builder> {
             let login = identities::arbitrary::login(name("u0"), &input.text::<String>());
             identities::Command::LogIn(login).into()
         },
+        |input| identities::arbitrary::bind(name("u0"), &input.text::<String>()).into(),
         |input| {
             Command::from(keys::Command::Update {
                 name: "portal".into(),
