@@ -118,9 +118,10 @@ groups:
 
       - alert: HearthHealthWarning
         # All checks without a rule of their own. Upgrades and restarts raise some of them for a while.
+        # A client without credentials can raise unlisted_proxy, so it has no alert.
         expr: >-
           max by (job, check, node)
-          (hearth_health_finding_severity{check!~"quorum|members|clock|certificate|webhooks|federation|push|ldap_sync|replication_lag|connectivity|disk_stall|redundancy|elections|server_errors|backup"}) > 0 < 3
+          (hearth_health_finding_severity{check!~"quorum|members|clock|certificate|webhooks|federation|push|ldap_sync|replication_lag|connectivity|disk_stall|redundancy|elections|server_errors|backup|unlisted_proxy"}) > 0 < 3
           unless max by (job, check, node) (hearth_health_finding_severity{check="drained"}) == 2
         for: 30m
         labels: {severity: warning}

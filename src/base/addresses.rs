@@ -1,6 +1,7 @@
 //! IP address lists, and client address resolution behind proxies (`X-Forwarded-For`).
 
-use std::net::IpAddr;
+use std::fmt;
+use std::net::{IpAddr, Ipv4Addr};
 use std::sync::LazyLock;
 
 use ipnet::IpNet;
@@ -14,6 +15,45 @@ pub fn client_network(address: IpAddr) -> IpAddr {
         IpAddr::V6(address) => (address.to_bits() >> 64 << 64).to_be_bytes().into(),
     }
 }
+
+/// Where a request comes from. A list of allowed clients takes only this type, so that it cannot mistake a proxy for its
+/// clients.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ClientAddress {
+    /// The peer of the connection, or the client that a trusted proxy names.
+    Known(IpAddr),
+    /// Any client of the proxy at this address, which is not trusted or has not named the client.
+    BehindProxy(IpAddr),
+    /// There is no connection, as for a webhook or a user of another server.
+    Absent,
+}
+
+impl ClientAddress {
+    /// For the local socket, and for what a node does by itself.
+    pub const LOCALHOST: Self = Self::Known(IpAddr::V4(Ipv4Addr::LOCALHOST));
+
+    /// The address for logs and limits, which a proxy's unknown clients share. It must not decide about access.
+    pub fn ip(self) -> IpAddr {
+        match self {
+            Self::Known(address) | Self::BehindProxy(address) => address,
+            Self::Absent => Ipv4Addr::UNSPECIFIED.into(),
+        }
+    }
+
+    pub fn is_behind_proxy(self) -> bool {
+        matches!(self, Self::BehindProxy(_))
+    }
+}
+
+impl fmt::Display for ClientAddress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.ip().fmt(f)
+    }
+}
+
+/// What a client that is [behind a proxy](ClientAddress::BehindProxy) is told when it is refused.
+pub const PROXY_ADVICE: &str = "A proxy has forwarded this request, and its client is unknown, so it matches no list of \
+    allowed addresses. If the proxy is yours, list it in proxies.trusted and have it send X-Forwarded-For.";
 
 /// A list of addresses and ranges, as in `plugin.restapi.allowedIPs`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -67,9 +107,9 @@ impl AddressList {
         self.is_empty() || !other.is_empty() && other.networks.iter().all(is_within)
     }
 
-    /// True if the list is empty or contains the address.
-    pub fn allows(&self, address: IpAddr) -> bool {
-        self.is_empty() || self.contains(address)
+    /// True if the list is empty, or the client is known and on it.
+    pub fn allows(&self, client: ClientAddress) -> bool {
+        self.is_empty() || matches!(client, ClientAddress::Known(address) if self.contains(address))
     }
 }
 
@@ -120,28 +160,29 @@ impl Forwarding {
         self.trust_anyone || self.trusted.contains(peer)
     }
 
-    /// The address of the client.
+    /// The client of a request that `peer` has forwarded. `headers` are the values of `X-Forwarded-For`, in order.
     ///
-    /// This is the peer, unless the peer is a trusted proxy. Then it is the last hop that is not
-    /// one, or the first if all are. `headers` are the values of the header, in order.
-    ///
-    /// The search stops at a hop that is not an address: no trusted proxy has checked the hops to
-    /// its left.
+    /// Behind a trusted proxy, this is the last hop that is not one, or the first if all are. The hops to its left are
+    /// whatever that client has sent, so they count neither for nor against it, and need not even be text.
     pub fn client<'a>(
         &self,
         peer: IpAddr,
-        headers: impl DoubleEndedIterator<Item = &'a str>,
-    ) -> IpAddr {
-        let mut client = peer.to_canonical();
-        if !self.trusts(client) {
+        headers: impl DoubleEndedIterator<Item = &'a [u8]>,
+    ) -> ClientAddress {
+        let mut client = ClientAddress::BehindProxy(peer.to_canonical());
+        if !self.trusts(peer) {
             return client;
         }
-        for hop in headers.rev().flat_map(|header| header.rsplit(',')) {
-            let Some(address) = hop_address(hop.trim()) else {
-                break;
+
+        let hops = headers
+            .rev()
+            .flat_map(|header| header.rsplit(|byte| *byte == b','));
+        for hop in hops {
+            let Some(address) = hop_address(hop) else {
+                return ClientAddress::BehindProxy(client.ip());
             };
-            client = address.to_canonical();
-            if !self.trusted.contains(client) {
+            client = ClientAddress::Known(address.to_canonical());
+            if !self.trusted.contains(address) {
                 break;
             }
         }
@@ -151,7 +192,8 @@ impl Forwarding {
 
 /// Parses a hop: `192.0.2.1`, `192.0.2.1:4711`, `2001:db8::1`, `[2001:db8::1]` or
 /// `[2001:db8::1]:4711`.
-fn hop_address(hop: &str) -> Option<IpAddr> {
+fn hop_address(hop: &[u8]) -> Option<IpAddr> {
+    let hop = std::str::from_utf8(hop).ok()?.trim();
     if let Ok(address) = hop.parse() {
         return Some(address);
     }
@@ -168,6 +210,14 @@ mod tests {
 
     fn ip(text: &str) -> IpAddr {
         text.parse().unwrap()
+    }
+
+    fn known(text: &str) -> ClientAddress {
+        ClientAddress::Known(ip(text))
+    }
+
+    fn behind(text: &str) -> ClientAddress {
+        ClientAddress::BehindProxy(ip(text))
     }
 
     #[test]
@@ -245,64 +295,74 @@ mod tests {
 
     #[test]
     fn an_empty_list_allows_all_and_an_invalid_one_allows_none() {
-        assert!(AddressList::parse("").allows(ip("192.0.2.1")));
-        assert!(AddressList::parse(" , ").allows(ip("192.0.2.1")));
+        assert!(AddressList::parse("").allows(known("192.0.2.1")));
+        assert!(AddressList::parse(" , ").allows(known("192.0.2.1")));
         let broken = AddressList::parse("192.0.2.256, 10.0.0.0/33, *");
-        assert!(!broken.allows(ip("192.0.2.1")));
+        assert!(!broken.allows(known("192.0.2.1")));
         assert_eq!(
             broken.invalid_entries(),
             ["192.0.2.256", "10.0.0.0/33", "*"]
         );
     }
 
-    fn client(trusted: &str, peer: &str, headers: &[&str]) -> String {
+    #[test]
+    fn an_unknown_client_is_allowed_only_without_a_list() {
+        for client in [behind("192.0.2.1"), ClientAddress::Absent] {
+            assert!(AddressList::parse("").allows(client));
+            assert!(!AddressList::parse("0.0.0.0/0").allows(client));
+        }
+    }
+
+    const PROXIES: &str = "10.0.0.0/8, 2001:db8::5";
+
+    fn client(trusted: &str, peer: &str, headers: &[&[u8]]) -> ClientAddress {
         let forwarding = Forwarding {
             trusted: AddressList::parse(trusted),
             trust_anyone: false,
         };
-        forwarding
-            .client(ip(peer), headers.iter().copied())
-            .to_string()
+        forwarding.client(ip(peer), headers.iter().copied())
     }
 
     #[test]
-    fn the_header_of_an_untrusted_peer_is_ignored() {
-        assert_eq!(client("", "203.0.113.9", &["10.0.0.1"]), "203.0.113.9");
-        assert_eq!(
-            client("10.0.0.0/8", "203.0.113.9", &["10.0.0.1"]),
-            "203.0.113.9"
-        );
+    fn the_client_of_an_untrusted_peer_is_unknown() {
+        for trusted in ["", PROXIES] {
+            assert_eq!(
+                client(trusted, "203.0.113.9", &[b"10.0.0.1"]),
+                behind("203.0.113.9")
+            );
+        }
     }
 
     #[test]
     fn the_right_most_untrusted_hop_is_the_client() {
-        let proxies = "10.0.0.0/8, 2001:db8::5";
-        assert_eq!(
-            client(proxies, "10.0.0.1", &["6.6.6.6, 203.0.113.7, 10.0.0.2"]),
-            "203.0.113.7"
+        let check = |peer, headers: &[&[u8]], expected| {
+            assert_eq!(client(PROXIES, peer, headers), known(expected));
+        };
+        check(
+            "10.0.0.1",
+            &[b"6.6.6.6, 203.0.113.7, 10.0.0.2"],
+            "203.0.113.7",
         );
-        assert_eq!(
-            client(proxies, "10.0.0.1", &["6.6.6.6", "203.0.113.7:80,10.0.0.2"]),
-            "203.0.113.7"
+        check(
+            "10.0.0.1",
+            &[b"6.6.6.6", b"203.0.113.7:80,10.0.0.2"],
+            "203.0.113.7",
         );
+        check("10.0.0.1", &[b"\xff, 203.0.113.7"], "203.0.113.7");
+        check("2001:db8::5", &[b"[2001:db8::9]:443"], "2001:db8::9");
+        check("::ffff:10.0.0.1", &[b"[2001:db8::9]"], "2001:db8::9");
+        check("10.0.0.1", &[b"10.0.0.3, 10.0.0.2"], "10.0.0.3");
+    }
+
+    #[test]
+    fn a_trusted_proxy_that_names_no_client_is_not_the_client() {
+        let client = |headers: &[&[u8]]| client(PROXIES, "10.0.0.1", headers);
+        assert_eq!(client(&[]), behind("10.0.0.1"));
+        assert_eq!(client(&[b""]), behind("10.0.0.1"));
         assert_eq!(
-            client(proxies, "2001:db8::5", &["[2001:db8::9]:443"]),
-            "2001:db8::9"
+            client(&[b"203.0.113.7, unknown, 10.0.0.2"]),
+            behind("10.0.0.2")
         );
-        assert_eq!(
-            client(proxies, "::ffff:10.0.0.1", &["[2001:db8::9]"]),
-            "2001:db8::9"
-        );
-        assert_eq!(client(proxies, "10.0.0.1", &[]), "10.0.0.1");
-        assert_eq!(
-            client(proxies, "10.0.0.1", &["10.0.0.3, 10.0.0.2"]),
-            "10.0.0.3"
-        );
-        assert_eq!(
-            client(proxies, "10.0.0.1", &["203.0.113.7, unknown, 10.0.0.2"]),
-            "10.0.0.2"
-        );
-        assert_eq!(client(proxies, "10.0.0.1", &[""]), "10.0.0.1");
     }
 
     #[test]
@@ -311,9 +371,10 @@ mod tests {
             trust_anyone: true,
             ..Forwarding::default()
         };
+        let headers = [b"192.0.2.1".as_slice()].into_iter();
         assert_eq!(
-            forwarding.client(ip("203.0.113.9"), ["192.0.2.1"].into_iter()),
-            ip("192.0.2.1")
+            forwarding.client(ip("203.0.113.9"), headers),
+            known("192.0.2.1")
         );
     }
 }

@@ -1,11 +1,37 @@
-//! What a trusted reverse proxy says about the URL that the client has requested.
+//! What a trusted reverse proxy says about the client, and about the URL that it has requested.
 
 use actix_web::HttpRequest;
-use hearth_base::addresses::Forwarding;
+use actix_web::http::header::{self, HeaderName, HeaderValue};
+use hearth_base::addresses::{ClientAddress, Forwarding};
 use hearth_base::telemetry::LogRateLimit;
 
 /// The maximum length of a path prefix, in bytes.
 const MAX_PREFIX_BYTES: usize = 256;
+
+/// The headers that show that a proxy has forwarded a request. Hearth reads the client only from `X-Forwarded-For`.
+static PROXY_HEADERS: [HeaderName; 6] = [
+    header::X_FORWARDED_FOR,
+    header::X_FORWARDED_HOST,
+    header::X_FORWARDED_PROTO,
+    header::FORWARDED,
+    header::VIA,
+    HeaderName::from_static("x-real-ip"),
+];
+
+/// Where a request comes from.
+pub fn client_address(forwarding: &Forwarding, request: &HttpRequest) -> ClientAddress {
+    let Some(peer) = request.peer_addr() else {
+        return ClientAddress::Absent;
+    };
+
+    let headers = request.headers();
+    if !PROXY_HEADERS.iter().any(|name| headers.contains_key(name)) {
+        return ClientAddress::Known(peer.ip().to_canonical());
+    }
+
+    let hops = headers.get_all(header::X_FORWARDED_FOR);
+    forwarding.client(peer.ip(), hops.map(HeaderValue::as_bytes))
+}
 
 /// The last value of a header, if the request comes from a trusted proxy.
 pub fn forwarded_header<'r>(

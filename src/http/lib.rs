@@ -9,7 +9,7 @@
 //! thread          the thread that runs the actix system of a server
 //! span            traces a request and echoes its id
 //! encryption      TLS handshakes; whether a request has come over HTTPS
-//! forwarded       what a trusted proxy says about the requested URL
+//! forwarded       what a trusted proxy says about the client and the requested URL
 //! tls             the node's certificates: loading, reloading, precedence and expiry
 //! local           the Unix socket, authenticated by peer credentials
 //! connections     closes idle connections; the connection limit and its reserve for probes
@@ -45,7 +45,7 @@ pub mod trust;
 pub use body_budget::{has_body, read_anonymous, reserve_body};
 pub use connections::Connections;
 pub use encryption::{CertificateSource, is_encrypted, is_secure};
-pub use forwarded::{forwarded_header, path_prefix};
+pub use forwarded::{client_address, forwarded_header, path_prefix};
 pub use local::LocalUser;
 pub use server::{Listener, Server, Settings};
 pub use service::HttpService;

@@ -1,19 +1,19 @@
 //! Authenticates REST API callers.
 
 use std::borrow::Cow;
-use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
-use actix_web::HttpRequest;
-use actix_web::http::header;
+use actix_web::http::header::{self, HeaderValue};
+use actix_web::{HttpRequest, HttpResponse};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use hearth_base::addresses::{ClientAddress, PROXY_ADVICE};
 use hearth_base::telemetry::LogRateLimit;
 use hearth_http::LocalUser;
 use hearth_service::login_gate::{Attempt, Claim, LoginRequest, Throttled};
 use hearth_service::oidc::JwtKey;
+use hearth_service::properties::API_AUTH;
 pub(crate) use hearth_service::properties::AuthKinds as Kinds;
-use hearth_service::properties::{API_AUTH, API_SECRET};
 use hearth_service::{Caller, NamedKey, Operator, SECRET_HOLDER, Service};
 use hearth_state::State;
 
@@ -36,26 +36,30 @@ pub(crate) fn local_caller(request: &HttpRequest) -> Result<Option<Caller>> {
     };
     let refused = || ErrorKind::Forbidden.about(request.path());
     let name = user.trusted_name().ok_or_else(refused)?;
-    let address = IpAddr::V4(Ipv4Addr::LOCALHOST);
-    Ok(Some(Caller::new(&name, address, VIA_SOCKET)))
+    Ok(Some(Caller::new(
+        &name,
+        ClientAddress::LOCALHOST,
+        VIA_SOCKET,
+    )))
 }
 
-/// The address of the client: that of the connection, or the one that a trusted proxy names.
-pub(crate) fn client_address(service: &Service, request: &HttpRequest) -> IpAddr {
-    let Some(peer) = request.peer_addr() else {
-        return IpAddr::V4(Ipv4Addr::UNSPECIFIED);
-    };
-    let forwarded = request.headers().get_all(header::X_FORWARDED_FOR);
-    let forwarded = forwarded.filter_map(|value| value.to_str().ok());
-    service.forwarding.client(peer.ip(), forwarded)
+/// Adds advice to the refusal of a client that is behind a proxy. It does not depend on the cause, so it reveals neither
+/// whether there is a list nor whether the credentials are right. The body is Openfire's, and stays as it is.
+pub(crate) fn advise_on_proxy(response: &mut HttpResponse, address: ClientAddress) {
+    if address.is_behind_proxy()
+        && let Ok(warning) = HeaderValue::from_str(&format!("299 - \"{PROXY_ADVICE}\""))
+    {
+        response.headers_mut().append(header::WARNING, warning);
+    }
 }
 
 /// Whether clients of this address may call.
-pub(crate) fn allows_address(service: &Service, state: &State, address: IpAddr) -> bool {
+pub(crate) fn allows_address(service: &Service, state: &State, address: ClientAddress) -> bool {
     static LIMIT: LogRateLimit = LogRateLimit::new();
     let allowed = service.auth.allows_address(state, address);
     if !allowed && let Some(left_out) = LIMIT.due() {
-        tracing::warn!(%address, left_out, "refused a client whose address is not allowed");
+        let behind_proxy = address.is_behind_proxy();
+        tracing::warn!(%address, behind_proxy, left_out, "refused a client whose address is not allowed");
     }
     allowed
 }
@@ -109,7 +113,7 @@ impl<'r> Credentials<'r> {
         &self,
         service: &Service,
         state: &State,
-        address: IpAddr,
+        address: ClientAddress,
     ) -> Result<Option<JwtKey>> {
         let Some(token) = self.bearer() else {
             return Ok(None);
@@ -119,7 +123,7 @@ impl<'r> Credentials<'r> {
     }
 
     /// The API key, sent in place of the shared secret or a password, or after `Bearer`.
-    fn key(&self, service: &Service, state: &State, address: IpAddr) -> Option<NamedKey> {
+    fn key(&self, service: &Service, state: &State, address: ClientAddress) -> Option<NamedKey> {
         let secret = self.bearer().unwrap_or(&self.header);
         let password = self.basic.as_ref().map(|(_, password)| password.as_str());
         let mut offered = [Some(secret.trim()), password].into_iter().flatten();
@@ -132,7 +136,7 @@ impl<'r> Credentials<'r> {
         &self,
         service: &Service,
         state: &State,
-        address: IpAddr,
+        address: ClientAddress,
     ) -> Result<Option<Identity>> {
         if let Some(key) = self.key(service, state, address) {
             return Ok(Some(Identity::Key(key)));
@@ -146,7 +150,7 @@ impl<'r> Credentials<'r> {
         &'a self,
         service: &'a Service,
         state: &State,
-        address: IpAddr,
+        address: ClientAddress,
     ) -> Entered<'a> {
         let gate = &service.login_gate;
         let request =
@@ -157,8 +161,9 @@ impl<'r> Credentials<'r> {
 
         // A shared secret may have the form of Basic credentials, and its network may be exempt.
         let is_name_in_secret = || {
-            let secret = API_SECRET.get(state).and_then(decode_basic);
-            secret.is_some_and(|(own, _)| own == *name)
+            let secret = service.auth.known_secret(state);
+            let basic = secret.and_then(|secret| decode_basic(secret.expose()));
+            basic.is_some_and(|(own, _)| own == *name)
         };
         match gate.enter(state, request(Claim::user(name))).await {
             Err(_) if is_name_in_secret() => gate.enter(state, request(Claim::SHARED_SECRET)).await,
@@ -190,7 +195,7 @@ pub(crate) enum Identity {
 }
 
 impl Identity {
-    pub(crate) fn caller(self, address: IpAddr) -> Caller {
+    pub(crate) fn caller(self, address: ClientAddress) -> Caller {
         match self {
             Self::SecretHolder => Caller::new(SECRET_HOLDER, address, VIA),
             Self::Operator(operator) => Caller::operator(&operator, address, VIA),
@@ -212,7 +217,7 @@ pub(crate) async fn authenticate(
     service: &Service,
     state: &mut Arc<State>,
     request: &HttpRequest,
-    address: IpAddr,
+    address: ClientAddress,
 ) -> Result<Identity> {
     // Until then, credentials would expire and writes be dated by this machine's own clock.
     service.lease().first_contact().await;
@@ -250,7 +255,7 @@ async fn retry_or_refuse<'a>(
     state: &mut Arc<State>,
     credentials: &'a Credentials<'_>,
     mut entered: Entered<'a>,
-    address: IpAddr,
+    address: ClientAddress,
     path: &str,
 ) -> Result<Identity> {
     let newest = service.read().await;
@@ -299,7 +304,9 @@ async fn verify(
 ) -> Result<Option<Identity>> {
     let auth = &service.auth;
     if matches!(accepted_kinds, Kinds::Both | Kinds::Secret)
-        && auth.verify_secret(state, attempt, &credentials.header)
+        && auth
+            .verify_secret(state, attempt, &credentials.header)
+            .await?
     {
         return Ok(Some(Identity::SecretHolder));
     }

@@ -114,8 +114,9 @@ pub mod users;
 pub mod webhooks;
 
 pub(crate) use audit_text::AuditText;
-pub use backend::Backend;
+pub use backend::external_keys::ExternalKeys;
 pub use backend::hasher::Hasher;
+pub use backend::{Backend, UnlistedProxies};
 pub use caller::{
     Caller, CommandRecorder, Condition, IdempotencyKey, NamedKey, Observer, Operator,
 };

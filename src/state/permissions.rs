@@ -5,9 +5,8 @@
 //! code that reads only that list denies access, instead of overlooking the limits.
 
 use std::collections::BTreeSet;
-use std::net::IpAddr;
 
-use hearth_base::addresses::AddressList;
+use hearth_base::addresses::{AddressList, ClientAddress};
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::Since;
 use hearth_base::jid::{Domain, Localpart};
@@ -51,15 +50,9 @@ impl Permissions {
             && (is_granted_by_role || self.scopes.iter().any(|own| own.includes(scope)))
     }
 
-    /// Whether they are valid at this time and from this address. Without an address, they are valid
-    /// only if they allow any.
-    pub fn is_valid(&self, at: Timestamp, from: impl Into<Option<IpAddr>>) -> bool {
-        let allowed = AddressList::parse(&self.addresses);
-        let is_allowed = match from.into() {
-            Some(address) => allowed.allows(address),
-            None => allowed.is_empty(),
-        };
-        is_allowed && !self.is_expired(at)
+    /// Whether they are valid at this time and from this address.
+    pub fn is_valid(&self, at: Timestamp, from: ClientAddress) -> bool {
+        AddressList::parse(&self.addresses).allows(from) && !self.is_expired(at)
     }
 
     /// Whether a caller must [cover](Self::covers) them to change their holder's account. No scopes cover
@@ -123,14 +116,13 @@ impl Permissions {
 }
 
 impl State {
-    /// Whether a user can act as an administrator at this time and from this address. Pass `None` where
-    /// there is no client address.
+    /// Whether a user can act as an administrator at this time and from this address.
     pub fn is_administrator(
         &self,
         name: &Localpart,
         domain: &Domain,
         at: Timestamp,
-        from: Option<IpAddr>,
+        from: ClientAddress,
     ) -> bool {
         let limits = self.users.limited_admin(name);
         limits.is_some_and(|limits| limits.is_valid(at, from))

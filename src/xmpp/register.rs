@@ -1,8 +1,7 @@
 //! In-band registration and password change (XEP-0077). Disabled unless an administrator sets
 //! Openfire's properties for it.
 
-use std::net::IpAddr;
-
+use hearth_base::addresses::ClientAddress;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
 use hearth_service::properties::{PASSWORD_CHANGE, REGISTRATION};
@@ -32,7 +31,7 @@ pub(crate) fn stream_feature(state: &State) -> Option<Element> {
 /// else.
 pub(crate) async fn handle_pre_auth(
     service: &Service,
-    address: IpAddr,
+    address: ClientAddress,
     stanza: &Element,
 ) -> Option<Element> {
     let query = stanza.child("query", ns::REGISTER)?;
@@ -58,7 +57,11 @@ fn registration_form() -> Element {
         .with_children(["username", "password"].map(empty))
 }
 
-async fn create(service: &Service, address: IpAddr, query: &Element) -> Result<(), StanzaError> {
+async fn create(
+    service: &Service,
+    address: ClientAddress,
+    query: &Element,
+) -> Result<(), StanzaError> {
     let (username, password) = credentials(query)?;
     let caller = Caller {
         authority: Authority::Anonymous,

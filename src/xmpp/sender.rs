@@ -1,12 +1,11 @@
 //! The sender of a stanza, for the handlers that also serve components and users of other servers.
 
-use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
+use hearth_base::addresses::ClientAddress;
 use hearth_base::jid::Jid;
 use hearth_service::domains::DomainOwner;
 use hearth_service::{Caller, Service};
-use hearth_state::State;
 use hearth_state::rooms::remote_serial;
 
 use crate::delivery::outbox::Outgoing;
@@ -19,6 +18,8 @@ pub(crate) struct Sender {
     pub jid: Jid,
     /// The serial of its session, or what stands for one in a room.
     pub serial: u64,
+    /// The address of a local client's current connection.
+    pub address: ClientAddress,
     /// `None` if it is at another domain.
     pub local_client: Option<Arc<Client>>,
 }
@@ -30,6 +31,7 @@ impl Sender {
             server: Arc::clone(server),
             serial: remote_serial(&jid),
             jid,
+            address: ClientAddress::Absent,
             local_client: None,
         }
     }
@@ -42,26 +44,11 @@ impl Sender {
         &self.server.service
     }
 
-    /// The address of a local client's current connection.
-    pub(crate) fn client_address(&self, state: &State) -> Option<IpAddr> {
-        let session = state.sessions.get(&self.jid);
-        session.filter(|one| one.serial == self.serial)?.address
-    }
-
     /// The sender as the audit log names it.
     pub(crate) fn caller(&self) -> Caller {
         let (service, jid) = (self.service(), &self.jid.bare);
-        let address = service
-            .local()
-            .sessions
-            .get(&self.jid)
-            .and_then(|one| one.address);
         let name = jid.local_name(service.domain()).unwrap_or(jid.as_str());
-        Caller::new(
-            name,
-            address.unwrap_or(Ipv4Addr::UNSPECIFIED.into()),
-            crate::session::VIA,
-        )
+        Caller::new(name, self.address, crate::session::VIA)
     }
 
     /// Who handles the stanzas to this JID.

@@ -1,6 +1,6 @@
 //! Fuzzes names, JIDs and addresses. Normalization must be idempotent.
 
-use hearth_base::addresses::AddressList;
+use hearth_base::addresses::{AddressList, ClientAddress};
 use hearth_base::jid::{BareJid, Domain, Jid, Localpart, Resource};
 use hearth_base::{escape, groupjid, userref};
 
@@ -11,7 +11,7 @@ pub(crate) fn any(bytes: &[u8]) {
     references(&text);
     let list = AddressList::parse(&text);
     for address in ["127.0.0.1", "10.1.2.3", "::1", "::ffff:10.1.2.3"] {
-        let _ = list.allows(address.parse().expect("an address"));
+        let _ = list.allows(ClientAddress::Known(address.parse().expect("an address")));
     }
 }
 

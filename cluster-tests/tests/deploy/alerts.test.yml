@@ -80,6 +80,7 @@ tests:
       - {series: 'hearth_health_finding_severity{instance="a", check="file_replication"}', values: 2x120}
       - {series: 'hearth_health_finding_severity{instance="a", check="drained"}', values: 2x120}
       - {series: 'hearth_health_finding_severity{instance="a", check="divergence"}', values: 3x120}
+      - {series: 'hearth_health_finding_severity{instance="a", check="unlisted_proxy"}', values: 1x120}
       - {series: 'hearth_health_finding_severity{instance="a", check="foreign_cluster"}', values: 3x120}
       - {series: 'hearth_health_finding_severity{instance="a", check="certificate"}', values: 0x120}
       - {series: 'hearth_health_finding_severity{instance="b", check="certificate"}', values: 1x120}

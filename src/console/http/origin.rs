@@ -1,32 +1,25 @@
 //! Host and origin checks against DNS rebinding and cross-site request forgery.
 
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::IpAddr;
 
 use actix_web::HttpRequest;
 use actix_web::http::header::{self, HeaderName};
+use hearth_base::addresses::ClientAddress;
 use hearth_service::Service;
 
 const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 
 /// The client of a request.
 pub(crate) struct Client {
-    pub address: IpAddr,
+    pub address: ClientAddress,
     /// Whether the client uses TLS, to this node or to a trusted proxy.
     pub is_secure: bool,
 }
 
 /// The request's client, using forwarding headers only from trusted proxies.
 pub(crate) fn client(service: &Service, request: &HttpRequest) -> Client {
-    let peer = request.peer_addr().map(|peer| peer.ip().to_canonical());
-    let peer = peer.unwrap_or(Ipv4Addr::UNSPECIFIED.into());
-    let values = |name: HeaderName| {
-        let values = request.headers().get_all(name);
-        let values = values.filter_map(|value| value.to_str().ok());
-        values.collect::<Vec<_>>()
-    };
-    let forwarded = values(header::X_FORWARDED_FOR);
     Client {
-        address: service.forwarding.client(peer, forwarded.into_iter()),
+        address: hearth_http::client_address(&service.forwarding, request),
         is_secure: hearth_http::is_secure(&service.forwarding, request),
     }
 }

@@ -1,8 +1,8 @@
 //! Resolves login tokens, and keeps the read-only logins that began without a quorum.
 
-use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use hearth_base::addresses::ClientAddress;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::Verifier;
@@ -41,7 +41,7 @@ pub(crate) struct Viewer {
     /// The token of the login.
     pub token: String,
     pub expires: Timestamp,
-    pub address: IpAddr,
+    pub address: ClientAddress,
     /// Whether the login's last-use time is due for an update.
     pub needs_touch: bool,
     /// `light`, `dark`, or empty for the system's choice.
@@ -83,7 +83,12 @@ impl Console {
     }
 
     /// Resolves a login token to its user.
-    pub(crate) fn viewer(&self, state: &State, token: String, address: IpAddr) -> Option<Viewer> {
+    pub(crate) fn viewer(
+        &self,
+        state: &State,
+        token: String,
+        address: ClientAddress,
+    ) -> Option<Viewer> {
         let is_cut_off = !self.service.lease().is_valid();
         if let Some(login) = self.service.auth.logged_in(state, &token, address) {
             return Some(Viewer {

@@ -2,6 +2,7 @@
 
 mod api_ports;
 mod bootstrap;
+mod external_key;
 mod join;
 mod restore_access;
 
@@ -29,7 +30,7 @@ use hearth_rest::routes::Base;
 use hearth_rest::server::Server;
 use hearth_rest::server::startup::StartupServer;
 use hearth_service::cluster::health::Readiness;
-use hearth_service::{Backend, Hasher, Service, ServiceError};
+use hearth_service::{Backend, ExternalKeys, Hasher, Service, ServiceError, UnlistedProxies};
 use hearth_xmpp::{ListenError, Listeners, Xmpp, XmppError};
 pub(crate) use join::cluster_credentials;
 use tokio::task::JoinHandle;
@@ -123,6 +124,8 @@ struct OpenedNode {
     views: Views,
     transitions: Transitions,
     rpc_server: Option<AbortOnDrop>,
+    /// Derived from the cluster secrets. A standalone node has none.
+    external_keys: Vec<[u8; 32]>,
 }
 
 /// The ports for clients, bound before anything else starts.
@@ -197,7 +200,9 @@ impl Node {
             views,
             transitions,
             rpc_server,
+            external_keys,
         } = opened;
+        let external_keys = external_key::load(&config.data_dir, &external_keys)?;
 
         // Copied first, because the bootstrap consumes the options.
         let restores_access = options.restore_access;
@@ -207,8 +212,15 @@ impl Node {
             .filter(|_| restores_access)
             .map(|secret| Secret::new(secret.expose()));
 
-        let service =
-            create_service(config, options, &raft, &cluster, (views, transitions)).await?;
+        let service = create_service(
+            config,
+            options,
+            &raft,
+            &cluster,
+            (views, transitions),
+            external_keys,
+        )
+        .await?;
         record_rewind(&raft, &cluster, &service).await?;
         hearth_service::properties::warn_about_invalid_values(&service.local());
         domain::start_repair(&service);
@@ -400,6 +412,7 @@ async fn open_standalone(
         transitions,
         views,
         rpc_server: None,
+        external_keys: Vec::new(),
     })
 }
 
@@ -432,6 +445,7 @@ async fn create_service(
     raft: &hearth_raft::Node,
     cluster: &Cluster,
     (views, transitions): (Views, Transitions),
+    external_keys: ExternalKeys,
 ) -> Result<Arc<Service>, StartError> {
     let is_founder = raft.identity().node_id == hearth_raft::BOOTSTRAP_NODE_ID;
     if !is_founder {
@@ -449,6 +463,8 @@ async fn create_service(
         archive_index: raft.archive_index().clone(),
         backups: raft.backups(),
         hasher: Hasher::new(tokio::runtime::Handle::current(), &config.hashing),
+        external_keys,
+        unlisted_proxies: UnlistedProxies::default(),
         domain,
         host: host_name(),
         node: raft.identity().uuid,

@@ -2,8 +2,7 @@
 //!
 //! This is needed because the properties that lock the API can only be changed through the API.
 
-use std::net::Ipv4Addr;
-
+use hearth_base::addresses::ClientAddress;
 use hearth_base::secrets::Secret;
 use hearth_cluster::Cluster;
 use hearth_service::properties::{API_ALLOWED_IPS, API_AUTH, API_ENABLED, API_SECRET};
@@ -53,7 +52,7 @@ async fn reset_access_properties(
     service: &Service,
     secret: Option<&Secret>,
 ) -> Result<(), ServiceError> {
-    let caller = Caller::new(OPERATOR, Ipv4Addr::LOCALHOST.into(), VIA);
+    let caller = Caller::new(OPERATOR, ClientAddress::LOCALHOST, VIA);
     service.lease().acquired().await;
 
     if let Some(secret) = secret {

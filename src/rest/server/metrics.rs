@@ -17,7 +17,7 @@ use hearth_service::Service;
 
 use super::request_metrics;
 use super::respond::{RequestInfo, error_response};
-use crate::auth::{allows_address, client_address};
+use crate::auth::allows_address;
 use crate::error::ErrorKind;
 
 const PATH: &str = "/metrics";
@@ -98,7 +98,7 @@ impl Metrics {
     }
 
     fn is_refused(&self, request: &HttpRequest) -> bool {
-        let address = client_address(&self.service, request);
+        let address = hearth_http::client_address(&self.service.forwarding, request);
         !self.is_dedicated_port && !allows_address(&self.service, &self.service.local(), address)
     }
 }

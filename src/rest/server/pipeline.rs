@@ -23,7 +23,7 @@ use super::conditions::Conditions;
 use super::dispatch::{Handled, Request, Target, dispatch, too_large};
 use super::respond::{RequestInfo, error_response, respond, with_headers};
 use super::{idempotency, position, request_metrics};
-use crate::auth::{self, Identity, allows_address, authenticate, client_address};
+use crate::auth::{self, Identity, allows_address, authenticate};
 use crate::entities::{self, Format};
 use crate::error::{ErrorKind, Result};
 use crate::request::negotiation::{self, BadContentType};
@@ -205,7 +205,7 @@ impl Api {
             return Ok(caller);
         }
 
-        let address = client_address(&self.service, request);
+        let address = hearth_http::client_address(&self.service.forwarding, request);
         let anonymous = || Caller::new("", address, auth::VIA);
         let is_open = match access {
             Access::Admin => false,
@@ -361,8 +361,13 @@ impl Request for Incoming<'_> {
         Conditions::of(self.request)
     }
 
-    fn idempotency_key(&self, caller: &str, body: &[u8]) -> Result<Option<IdempotencyKey>> {
-        idempotency::key(self.request, caller, body)
+    fn idempotency_key(
+        &self,
+        service: &Service,
+        caller: &str,
+        body: &[u8],
+    ) -> Result<Option<IdempotencyKey>> {
+        idempotency::key(&service.local(), self.request, caller, body)
     }
 
     fn user_agent(&self) -> Option<&[u8]> {

@@ -3,9 +3,11 @@
 //! A proxy without health checks, such as nginx, sends `X-Hearth-Require-Ready`. A node that is
 //! drained or has no quorum then responds with 503 at once, and the proxy tries the next one. A
 //! proxy that strips a path prefix sends `X-Forwarded-Prefix`, which is put back into links.
+//! A 401 through a proxy that is not trusted says how to trust it.
 
 use std::sync::Arc;
 
+use actix_web::http::StatusCode;
 use actix_web::http::header::{self, HeaderValue};
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
@@ -15,6 +17,7 @@ use hearth_service::Service;
 use hearth_service::cluster::health::Readiness;
 
 use super::respond::{RequestInfo, error_response};
+use crate::auth::advise_on_proxy;
 use crate::error::ErrorKind;
 
 const REQUIRE_READY: &str = "x-hearth-require-ready";
@@ -59,7 +62,8 @@ impl HttpService for Proxied {
     fn handle(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse> {
         let requires_ready = request.headers().contains_key(REQUIRE_READY);
         let prefix = hearth_http::path_prefix(&self.service.forwarding, &request).to_owned();
-        if !requires_ready && prefix.is_empty() {
+        let address = hearth_http::client_address(&self.service.forwarding, &request);
+        if !requires_ready && prefix.is_empty() && !address.is_behind_proxy() {
             return self.inner.handle(request, payload);
         }
         Box::pin(async move {
@@ -69,6 +73,9 @@ impl HttpService for Proxied {
             }
             let mut response = self.inner.handle(request, payload).await;
             prefix_links(&mut response, &prefix);
+            if response.status() == StatusCode::UNAUTHORIZED {
+                advise_on_proxy(&mut response, address);
+            }
             response
         })
     }

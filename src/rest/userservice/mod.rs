@@ -12,7 +12,6 @@ mod reply;
 #[cfg(test)]
 mod tests;
 
-use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::{Arc, LazyLock};
 
@@ -21,6 +20,7 @@ use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
+use hearth_base::addresses::ClientAddress;
 use hearth_base::telemetry::trace::{self, Phase};
 use hearth_http::reading::BodyError;
 use hearth_http::{HttpService, HttpSpan};
@@ -32,7 +32,7 @@ use parameters::RawParameters;
 pub(crate) use parameters::UserServiceParameters;
 use reply::{Code, Reply};
 
-use crate::auth::{allows_address, client_address};
+use crate::auth::{advise_on_proxy, allows_address};
 use crate::meter::{Meter, OTHER};
 use crate::request::negotiation;
 use crate::server::idempotency;
@@ -106,8 +106,16 @@ impl UserService {
 
         let mut allow = match *request.method() {
             Method::GET | Method::POST => {
-                let reply = self.reply(&state, request, payload).await;
-                return reply.unwrap_or_else(|error| error).respond();
+                let address = hearth_http::client_address(&self.service.forwarding, request);
+                let reply = self.reply(&state, address, request, payload).await;
+                let reply = reply.unwrap_or_else(|error| error);
+
+                let is_unauthorised = reply.is_unauthorised();
+                let mut response = reply.respond();
+                if is_unauthorised {
+                    advise_on_proxy(&mut response, address);
+                }
+                return response;
             }
             Method::OPTIONS => HttpResponse::Ok(),
             // COMPAT(openfire): Openfire treats HEAD like GET. Hearth rejects it.
@@ -125,15 +133,15 @@ impl UserService {
     async fn reply(
         &self,
         state: &State,
+        address: ClientAddress,
         request: &HttpRequest,
         payload: Payload,
     ) -> Result<Reply, Reply> {
-        let address = client_address(&self.service, request);
         if !allows_address(&self.service, state, address) {
             return Err(Code::NotAuthorised.into());
         }
 
-        let form = self.form(request, payload).await?;
+        let form = self.form(address, request, payload).await?;
         let charset = form_type(request).and_then(negotiation::charset);
         let mut raw =
             RawParameters::parse(request.query_string(), &form, charset).ok_or(Code::Illegal)?;
@@ -150,8 +158,9 @@ impl UserService {
         // The same secret can undo a lockout, if the REST API accepts it.
         caller.refuses_lockout =
             !matches!(API_AUTH.get(&state), AuthKinds::Both | AuthKinds::Secret);
-        caller.idempotency_key = idempotency::key_of_any_method(request, &caller.name, &form)
-            .map_err(|_| Code::Illegal)?;
+        caller.idempotency_key =
+            idempotency::key_of_any_method(&state, request, &caller.name, &form)
+                .map_err(|_| Code::Illegal)?;
         if raw.is_dry_run().map_err(|_| Code::Illegal)? {
             caller = caller.into_dry_run(&state);
         }
@@ -164,7 +173,7 @@ impl UserService {
     async fn authenticate(
         &self,
         local: &State,
-        address: IpAddr,
+        address: ClientAddress,
         secret: &str,
     ) -> Result<Arc<State>, Reply> {
         let _authentication = trace::phase(Phase::Authentication);
@@ -175,7 +184,7 @@ impl UserService {
             LoginRequest::new(Claim::SHARED_SECRET, address, VIA).with_api_credentials(secret);
         let entered = self.service.login_gate.enter(local, request).await;
         let mut attempt = entered.map_err(throttled)?;
-        if !auth.verify_secret(local, &mut attempt, secret) {
+        if !auth.verify_secret(local, &mut attempt, secret).await? {
             return Err(attempt
                 .fail()
                 .await
@@ -184,7 +193,7 @@ impl UserService {
 
         // This node may not have applied a change of the secret yet.
         let current = self.service.read().await?;
-        if !auth.verify_secret(&current, &mut attempt, secret)
+        if !auth.verify_secret(&current, &mut attempt, secret).await?
             || !allows_address(&self.service, &current, address)
         {
             return Err(Code::NotAuthorised.into());
@@ -193,15 +202,19 @@ impl UserService {
     }
 
     /// Reads the body if it is a URL-encoded form.
-    async fn form(&self, request: &HttpRequest, payload: Payload) -> Result<Bytes, Reply> {
+    async fn form(
+        &self,
+        address: ClientAddress,
+        request: &HttpRequest,
+        payload: Payload,
+    ) -> Result<Bytes, Reply> {
         if form_type(request).is_none() {
             return Ok(Bytes::new());
         }
         let limits = &self.service.config().limits;
         let timeout = limits.request_timeout();
-        let address = client_address(&self.service, request);
         let read =
-            hearth_http::read_anonymous(address, request, payload, limits.body_bytes, timeout)
+            hearth_http::read_anonymous(address.ip(), request, payload, limits.body_bytes, timeout)
                 .await;
         read.map_err(|error| match error {
             BodyError::TooLarge => Reply::error(StatusCode::PAYLOAD_TOO_LARGE, Code::Illegal),

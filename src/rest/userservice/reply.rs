@@ -102,6 +102,10 @@ impl Reply {
         }
     }
 
+    pub(crate) fn is_unauthorised(&self) -> bool {
+        self.body == Self::from(Code::NotAuthorised).body
+    }
+
     pub(crate) fn respond(self) -> HttpResponse {
         let mut response = HttpResponse::build(self.status);
         response

@@ -152,7 +152,7 @@ impl ArchiveManager {
             return Err(Refusal::LacksScope(Area::Archive.read()).into());
         }
         let digest = uuid::Uuid::new_v5(&uuid::Uuid::nil(), format!("{text:?}").as_bytes());
-        let read = (caller.name.clone(), caller.address, digest);
+        let read = (caller.name.clone(), caller.address.ip(), digest);
         let audited = || self.audited.0.lock();
         if audited()
             .get(&read)

@@ -3,9 +3,8 @@
 //! The browser holds a random token, and the log stores only its hash. So every node knows the
 //! login, and the token cannot be recovered from a disk.
 
-use std::net::IpAddr;
-
 use data_encoding::BASE64URL_NOPAD;
+use hearth_base::addresses::ClientAddress;
 use hearth_base::clock::Timestamp;
 use hearth_base::ids;
 use hearth_base::jid::Localpart;
@@ -46,7 +45,7 @@ pub fn hash(token: &str) -> TokenHash {
 
 impl AuthManager {
     /// The login for this token, unless it has expired or was ended.
-    pub fn logged_in(&self, state: &State, token: &str, from: IpAddr) -> Option<LoggedIn> {
+    pub fn logged_in(&self, state: &State, token: &str, from: ClientAddress) -> Option<LoggedIn> {
         let now = Timestamp::now();
         let login = state.logins.get(&hash(token), now)?;
         Some(LoggedIn {
@@ -69,7 +68,7 @@ impl AuthManager {
         let begin = Login::Begin {
             token: hash(&token),
             username,
-            address: caller.address,
+            address: caller.address.ip(),
         };
         let text = AuditText::new(format!("logged in to the {}", caller.via));
         self.backend

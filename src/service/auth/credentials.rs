@@ -1,5 +1,4 @@
-//! API authentication: administrators and delegated administrators by password, or any caller by
-//! the shared secret.
+//! API authentication: administrators and delegated administrators by password.
 //!
 //! Verifying a password costs a slow hash, so a verified password is cached for a while, as an HMAC
 //! under a key that only this process has. A cache entry is valid only while the account has the
@@ -7,10 +6,10 @@
 //! Hearth's knowledge, so those are cached only for seconds, and not beyond a refusal.
 
 use std::collections::HashMap;
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hearth_base::addresses::ClientAddress;
 use hearth_base::clock::{self, Timestamp};
 use hearth_base::config::Hashing;
 use hearth_base::ids::{self, NoRandomness};
@@ -25,7 +24,7 @@ use super::AuthManager;
 use crate::caller::AuthSnapshot;
 use crate::ldap::Verdict;
 use crate::login_gate::Attempt;
-use crate::properties::{API_ENABLED, API_SECRET, is_allowed_address};
+use crate::properties::API_ENABLED;
 use crate::{Caller, Operator, ServiceError, oidc_settings};
 
 type Digest = [u8; 32];
@@ -117,10 +116,15 @@ impl CredentialCache {
 impl AuthManager {
     /// The operator with this name, if the account is not locked and has administrative access from
     /// this address.
-    pub fn operator(&self, state: &State, name: &Localpart, from: IpAddr) -> Option<Operator> {
+    pub fn operator(
+        &self,
+        state: &State,
+        name: &Localpart,
+        from: ClientAddress,
+    ) -> Option<Operator> {
         let operator = Operator::named(name, state, self.backend.domain())?;
         let permissions = operator.permissions.as_deref();
-        let is_valid = permissions.is_none_or(|own| own.is_valid(Timestamp::now(), from));
+        let is_valid = permissions.is_none_or(|own| self.backend.allows_use(own, from));
         is_valid.then_some(operator)
     }
 
@@ -179,21 +183,13 @@ impl AuthManager {
     }
 
     /// Whether this address is on the API's allowlist.
-    pub fn allows_address(&self, state: &State, address: IpAddr) -> bool {
-        is_allowed_address(state, address)
+    pub fn allows_address(&self, state: &State, address: ClientAddress) -> bool {
+        self.backend.allows_address(state, address)
     }
 
     /// Whether the API is enabled. Any value other than `true` disables it.
     pub fn api_enabled(&self, state: &State) -> bool {
         API_ENABLED.get(state)
-    }
-
-    /// Whether this is the shared secret. An empty string never matches.
-    pub fn verify_secret(&self, state: &State, attempt: &mut Attempt<'_>, offered: &str) -> bool {
-        attempt.compare_shared_secret(state, || {
-            let secret = API_SECRET.get(state);
-            secret.is_some_and(|secret| Secret::new(secret).matches(offered))
-        })
     }
 
     /// The caller, with the parts of `state` that made its credentials valid.

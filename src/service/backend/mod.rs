@@ -5,12 +5,16 @@
 //! request             a command with its authority, audit entry, idempotency key and retry
 //! writes              routes commands to the log, a dry run or a recorder
 //! existing_account    executes a command only while an account exists
+//! address_lists       checks clients against the lists of allowed addresses
+//! external_keys       the keys from outside the data, from which credentials are derived
 //! lockout             refuses a write that locks administrators out
 //! quota_limits        the quota limits that a proposal carries
 //! hasher, passwords   password hashing on a thread pool; the password policy
 //! ```
 
+mod address_lists;
 mod existing_account;
+pub(crate) mod external_keys;
 pub(crate) mod hasher;
 mod lockout;
 pub(crate) mod passwords;
@@ -26,7 +30,6 @@ use hearth_actors::Transitions;
 use hearth_base::config::Config;
 use hearth_base::ids::random_bytes;
 use hearth_base::jid::{BareJid, Domain, Localpart};
-use hearth_base::secrets::ScramHash;
 use hearth_base::telemetry::health::Findings;
 use hearth_base::worker::{RunResult, Worker, Workers};
 use hearth_cluster::{Cluster, Gauges, MajorityLease, Proposer, Reads};
@@ -37,6 +40,8 @@ use hearth_state::{Authority, Credential, Refusal, State};
 use hearth_store::{ArchiveIndex, TableReader};
 use uuid::Uuid;
 
+pub use self::address_lists::UnlistedProxies;
+use self::external_keys::ExternalKeys;
 use self::hasher::Hasher;
 pub(crate) use self::request::Request;
 use crate::{Caller, ServiceError};
@@ -53,6 +58,8 @@ pub struct Backend {
     pub archive_index: ArchiveIndex,
     pub backups: Backups,
     pub hasher: Hasher,
+    pub external_keys: ExternalKeys,
+    pub unlisted_proxies: UnlistedProxies,
     pub config: Arc<Config>,
     /// The XMPP domain.
     pub domain: Domain,
@@ -184,8 +191,8 @@ impl Backend {
         self.cluster.group().node().progress().wait(index).await;
     }
 
-    /// The bytes of a new secret. A retry with the same idempotency key gets the same bytes, since
-    /// the first response may have been lost.
+    /// The bytes of a new secret that the state stores as it is. A retry with the same idempotency key
+    /// gets the same bytes, since the first response may have been lost.
     pub(crate) fn secret_bytes(
         &self,
         caller: &Caller,
@@ -196,10 +203,7 @@ impl Backend {
             return Ok(random.map_err(ServiceError::internal)?.to_vec());
         };
 
-        let state = self.local();
-        let secret = state.properties.cluster_key();
-        let text = [&key.id.as_bytes()[..], &key.fingerprint, what].concat();
-        Ok(ScramHash::Sha256.hmac(secret.as_bytes(), &text))
+        Ok(key.derive(self.local().properties.cluster_key(), what))
     }
 
     /// Starts a background task, which passes `owner` to each run.

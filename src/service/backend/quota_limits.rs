@@ -1,5 +1,6 @@
 //! The quota limits that a proposal carries into the log.
 
+use hearth_base::addresses::ClientAddress;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_state::quotas::{self, Quota, QuotaLimits};
@@ -24,7 +25,7 @@ pub fn limit(state: &State, quota: Quota) -> Option<u64> {
 /// Administrators have no quotas. An account is charged without regard to a client's address, so a role
 /// that is limited to addresses does not count.
 pub(crate) fn is_exempt(state: &State, domain: &Domain, account: &Localpart) -> bool {
-    state.is_administrator(account, domain, Timestamp::now(), None)
+    state.is_administrator(account, domain, Timestamp::now(), ClientAddress::Absent)
 }
 
 /// The limits to put into the log entry of a command.

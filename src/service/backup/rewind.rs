@@ -1,8 +1,8 @@
 //! Records a restore or a recovery, at the first start after it.
 
-use std::net::Ipv4Addr;
 use std::time::Duration;
 
+use hearth_base::addresses::ClientAddress;
 use hearth_base::clock::Timestamp;
 use hearth_raft::{Rewind, RewindCause};
 use hearth_state::nodes::Command as Nodes;
@@ -29,7 +29,7 @@ impl BackupManager {
         }
 
         let (via, summary) = describe(rewind);
-        let caller = Caller::new("the operator", Ipv4Addr::LOCALHOST.into(), via);
+        let caller = Caller::new("the operator", ClientAddress::LOCALHOST, via);
         let can_record = self.await_format().await;
         if rewind.cause == RewindCause::Restore {
             // Without the record, this runs at every start, and must spare the jobs that have begun since.

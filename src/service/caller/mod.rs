@@ -4,13 +4,14 @@ mod intercept;
 mod observer;
 mod snapshot;
 
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use hearth_base::addresses::ClientAddress;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{Domain, Localpart};
 use hearth_base::scopes::Scope;
+use hearth_base::secrets::ScramHash;
 use hearth_state::keys::Key;
 use hearth_state::permissions::Permissions;
 use hearth_state::{Authority, Precondition, Refusal, State, Tags};
@@ -26,7 +27,7 @@ pub struct Caller {
     /// The name recorded in the audit log: the username of an administrator or delegated
     /// administrator, or the protocol for a shared secret.
     pub name: String,
-    pub address: IpAddr,
+    pub address: ClientAddress,
     /// The protocol, as the audit log names it (`REST API`).
     pub via: &'static str,
     /// The request's idempotency key.
@@ -95,6 +96,12 @@ pub struct IdempotencyKey {
 }
 
 impl IdempotencyKey {
+    /// Bytes that are the same for every retry, and unpredictable without `key`.
+    pub(crate) fn derive(&self, key: &str, what: &[u8]) -> Vec<u8> {
+        let text = [&self.id.as_bytes()[..], &self.fingerprint, what].concat();
+        ScramHash::Sha256.hmac(key.as_bytes(), &text)
+    }
+
     /// The key for the `n`th action of a multi-action request.
     #[must_use]
     pub fn nth(self, n: usize) -> Self {
@@ -106,7 +113,7 @@ impl IdempotencyKey {
 }
 
 impl Caller {
-    pub fn new(name: &str, address: IpAddr, via: &'static str) -> Self {
+    pub fn new(name: &str, address: ClientAddress, via: &'static str) -> Self {
         Self {
             name: name.to_owned(),
             address,
@@ -125,7 +132,7 @@ impl Caller {
         }
     }
 
-    pub fn operator(operator: &Operator, address: IpAddr, via: &'static str) -> Self {
+    pub fn operator(operator: &Operator, address: ClientAddress, via: &'static str) -> Self {
         let Operator { name, permissions } = operator;
         Self {
             authority: match permissions {
@@ -138,7 +145,7 @@ impl Caller {
     }
 
     /// A caller authenticated by an API key. Its name is not a valid username.
-    pub fn with_api_key(api_key: NamedKey, address: IpAddr, via: &'static str) -> Self {
+    pub fn with_api_key(api_key: NamedKey, address: ClientAddress, via: &'static str) -> Self {
         Self {
             authority: Authority::Key(api_key.0.clone()),
             api_key: Some(api_key.clone()),

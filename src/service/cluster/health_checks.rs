@@ -84,7 +84,7 @@ impl ClusterManager {
         self.start_maintenance_workers();
     }
 
-    /// Reports a stuck component and a stalled log reader in this node's status, and so on all nodes.
+    /// Reports a stuck component, a stalled log reader and unlisted proxies in this node's status, and so on all nodes.
     fn watch_process(self: &Arc<Self>) {
         let findings = self.backend.findings();
 
@@ -98,6 +98,16 @@ impl ClusterManager {
         findings.watch(|| {
             let message = output::problem()?;
             Some(Finding::new(Check::Logging, Severity::Warning, message))
+        });
+
+        let backend = Arc::downgrade(&self.backend);
+        findings.watch(move || {
+            let message = backend.upgrade()?.unlisted_proxies.warning()?;
+            Some(Finding::new(
+                Check::UnlistedProxy,
+                Severity::Warning,
+                message,
+            ))
         });
     }
 

@@ -1,9 +1,9 @@
 //! Scrubs on request, and the acceptance of records that no node has any more.
 
-use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hearth_base::addresses::ClientAddress;
 use hearth_base::worker::{Next, RunResult, Worker};
 use hearth_cluster::Scrub;
 use hearth_raft::Damage;
@@ -130,7 +130,7 @@ impl ClusterManager {
         let (losses, node) = blocking(move || Ok((node.unrecorded_losses()?, node))).await?;
         if !losses.is_empty() && state.rules().records_losses() {
             for loss in losses {
-                let caller = Caller::new("hearth recover", Ipv4Addr::LOCALHOST.into(), "recovery");
+                let caller = Caller::new("hearth recover", ClientAddress::LOCALHOST, "recovery");
                 self.accept(&caller, loss).await?;
             }
             blocking(move || node.clear_unrecorded_losses()).await?;

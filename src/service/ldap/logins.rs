@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use hearth_base::addresses::ClientAddress;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
@@ -160,7 +161,7 @@ impl LdapManager {
             Ok(Attempt::Accepted(found, peer)) => {
                 let caller = Caller {
                     refuses_lockout: false,
-                    ..Caller::new("directory", peer, "LDAP")
+                    ..Caller::new("directory", ClientAddress::Known(peer), "LDAP")
                 };
                 let updated = self.update_account(&caller, name, entry, *found, password);
                 Some(updated.await?)

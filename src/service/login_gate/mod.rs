@@ -19,7 +19,7 @@ mod throttle;
 use std::net::{IpAddr, Ipv6Addr};
 use std::sync::Arc;
 
-use hearth_base::addresses::client_network;
+use hearth_base::addresses::{ClientAddress, client_network};
 use hearth_base::jid::Localpart;
 use hearth_base::telemetry::metrics::Bound;
 use hearth_cluster::ThrottleStatus;
@@ -75,14 +75,14 @@ impl Claim {
 #[derive(Clone)]
 pub struct LoginRequest<'r> {
     claim: Claim,
-    address: IpAddr,
+    address: ClientAddress,
     /// The protocol, for the audit log.
     via: &'static str,
     api_credentials: Option<&'r str>,
 }
 
 impl<'r> LoginRequest<'r> {
-    pub fn new(claim: Claim, address: IpAddr, via: &'static str) -> Self {
+    pub fn new(claim: Claim, address: ClientAddress, via: &'static str) -> Self {
         Self {
             claim,
             address,
@@ -102,7 +102,7 @@ impl<'r> LoginRequest<'r> {
     }
 
     fn network(&self) -> IpAddr {
-        client_network(self.address.to_canonical())
+        client_network(self.address.ip().to_canonical())
     }
 }
 
@@ -208,7 +208,8 @@ impl LoginGate {
     /// logged in.
     fn status(&self, name: Localpart, address: Option<IpAddr>) -> ThrottleStatus {
         let claim = Claim::Principal(Principal::Account(name));
-        let request = LoginRequest::new(claim, address.unwrap_or(Ipv6Addr::UNSPECIFIED.into()), "");
+        let client = ClientAddress::Known(address.unwrap_or(Ipv6Addr::UNSPECIFIED.into()));
+        let request = LoginRequest::new(claim, client, "");
 
         let state = self.backend.local();
         let shared = self.keys(&state, &request);
@@ -240,7 +241,7 @@ impl LoginGate {
     pub async fn audit_failed_login(
         &self,
         user: &Localpart,
-        address: IpAddr,
+        address: ClientAddress,
         via: &'static str,
     ) -> Result<(), ServiceError> {
         self.failures
@@ -309,7 +310,7 @@ impl<'a> Attempt<'a> {
         self.password = Some(self.gate.throttle.digest(password));
     }
 
-    pub(crate) fn address(&self) -> IpAddr {
+    pub(crate) fn address(&self) -> ClientAddress {
         self.request.address
     }
 

@@ -1,8 +1,8 @@
 //! Authenticates API callers who send a JWT in place of the secret of an API key.
 
-use std::net::IpAddr;
 use std::sync::Arc;
 
+use hearth_base::addresses::ClientAddress;
 use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::LogRateLimit;
 use hearth_state::State;
@@ -41,11 +41,11 @@ impl OidcManager {
         &self,
         state: &State,
         token: &str,
-        from: IpAddr,
+        from: ClientAddress,
     ) -> Result<Option<JwtKey>, ServiceError> {
         static LIMIT: LogRateLimit = LogRateLimit::new();
         let reason = match self.key_of(state, token).await {
-            Ok(found) if found.key.1.permissions.is_valid(Timestamp::now(), from) => {
+            Ok(found) if self.backend.allows_use(&found.key.1.permissions, from) => {
                 return Ok(Some(found));
             }
             Ok(found) => format!("the API key {} does not allow this address", found.key.0),

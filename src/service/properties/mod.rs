@@ -22,12 +22,9 @@ pub use property::Property;
 pub use validation::{
     check_applicable, invalid_values, validate, warn_about_invalid_values, warning,
 };
-pub(crate) use values::{
-    MASK, awaiting_restart, is_allowed_address, is_flag_or_number, list_contains_user,
-    startup_values,
-};
+pub(crate) use values::{MASK, awaiting_restart, list_contains_user, startup_values};
 pub use values::{
-    displayed_stored_value, displayed_value, exists, is_listed, is_masked, is_secret_key, keys,
+    displayed_stored_value, displayed_value, exists, is_listed, is_masked, is_secret_property, keys,
 };
 
 /// New values of properties, by key. `None` removes the stored value.

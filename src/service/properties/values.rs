@@ -2,18 +2,16 @@
 //! masked.
 
 use std::borrow::Cow;
-use std::net::IpAddr;
 
-use hearth_base::addresses::AddressList;
 use hearth_base::jid::BareJid;
 use hearth_base::userref::{Reference, reference};
 use hearth_state::State;
-use hearth_state::properties::is_secret;
+use hearth_state::properties::{SHARED_SECRET, is_secret};
 
+use super::Values;
 use super::property::{Kind, Property};
 use super::registry::{self, REGISTRY};
 use super::types::List;
-use super::{API_ALLOWED_IPS, Values};
 
 /// What is shown instead of a secret.
 pub(crate) const MASK: &str = "***";
@@ -41,12 +39,6 @@ pub(crate) fn list_contains_user(state: &State, list: &Property<List>, user: &Ba
     })
 }
 
-/// Whether clients of this address may use the API and the console.
-pub(crate) fn is_allowed_address(state: &State, address: IpAddr) -> bool {
-    let allowed = API_ALLOWED_IPS.get(state).as_str();
-    AddressList::parse(allowed).allows(address)
-}
-
 /// Whether the property is stored, or known without being stored.
 pub fn exists(state: &State, key: &str) -> bool {
     state.properties.get(key).is_some() || is_listed(key)
@@ -63,16 +55,16 @@ pub fn is_masked(state: &State, key: &str) -> bool {
         .properties
         .get(key)
         .is_some_and(|stored| stored.encrypted);
-    is_secret_key(key) || is_encrypted && !is_flag_or_number(key)
+    is_secret_property(key) || is_encrypted && !is_flag_or_number(key)
 }
 
 /// Whether any value of this key is a secret.
-pub fn is_secret_key(key: &str) -> bool {
+pub fn is_secret_property(key: &str) -> bool {
     is_secret(key) && !is_flag_or_number(key)
 }
 
 /// These are never secret, even if the key looks like it, as `register.password` does.
-pub(crate) fn is_flag_or_number(key: &str) -> bool {
+fn is_flag_or_number(key: &str) -> bool {
     let kind = registry::find(key).map(|registered| registered.kind);
     matches!(kind, Some(Kind::Bool | Kind::Number))
 }
@@ -108,7 +100,12 @@ pub fn displayed_stored_value(state: &State, key: &str, mask: bool) -> Option<St
 }
 
 fn masked(state: &State, key: &str, value: String, mask: bool) -> String {
-    if mask && !value.is_empty() && is_masked(state, key) {
+    // While the cluster is upgraded, a client could write the mask back through an older node, which would store it.
+    let is_hidden = state.properties.is_hidden(key, state.rules()) && !is_flag_or_number(key);
+
+    // The hash of the API's secret is of no use to a client, except for guessing.
+    let is_hash = key == SHARED_SECRET && state.properties.has_hashed_secret();
+    if (mask || is_hash) && !value.is_empty() && is_hidden {
         return MASK.into();
     }
     value

@@ -1,7 +1,6 @@
 //! PubSub access control: who may read a node, and who may create one.
 
-use std::net::IpAddr;
-
+use hearth_base::addresses::ClientAddress;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_state::State;
@@ -25,7 +24,7 @@ pub fn may_create(
     state: &State,
     domain: &Domain,
     requester: &BareJid,
-    from: Option<IpAddr>,
+    from: ClientAddress,
 ) -> bool {
     PUBSUB_ANYONE_CREATES.get(state)
         || list_contains_user(state, &PUBSUB_CREATORS, requester)
@@ -37,7 +36,7 @@ pub fn is_administrator(
     state: &State,
     domain: &Domain,
     requester: &BareJid,
-    from: Option<IpAddr>,
+    from: ClientAddress,
 ) -> bool {
     let name = requester.local_user(domain);
     name.is_some_and(|name| state.is_administrator(&name, domain, Timestamp::now(), from))

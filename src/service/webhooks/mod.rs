@@ -6,7 +6,6 @@ mod health;
 mod post;
 mod takeover;
 
-use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,6 +13,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 pub use body::WebhookDelivery;
 pub(crate) use delivery::start_delivery;
+use hearth_base::addresses::ClientAddress;
 use hearth_base::clock::Timestamp;
 use hearth_base::position::Position;
 use hearth_base::scopes::{Area, Scope};
@@ -87,7 +87,10 @@ impl WebhookManager {
         resolve_authorization(&mut settings, None)?;
         let seed = self.backend.secret_bytes(caller, b"webhook")?;
         let secret = Secret::new(format!("{PREFIX}{}", STANDARD.encode(&seed)));
-        let text = audit_text(format!("created a webhook to {}", settings.url), &settings);
+        let text = audit_text(
+            format!("created a webhook to {}", origin(&settings.url)),
+            &settings,
+        );
         let head = self.feed.head(&Topic::from(&settings), &state);
         let create = Change::Create {
             settings,
@@ -133,7 +136,7 @@ impl WebhookManager {
         let is_old = current.is_some_and(|webhook| webhook.status.position.epoch != head.epoch);
         let position = after.or(is_old.then_some(head));
         let text = audit_text(
-            format!("changed webhook {id} to {}", settings.url),
+            format!("changed webhook {id} to {}", origin(&settings.url)),
             &settings,
         );
         let update = Change::Update {
@@ -209,7 +212,7 @@ impl WebhookManager {
     /// The caller on whose behalf a webhook reads: its owner, with the owner's current permissions
     /// within the webhook's limit. `None` if that caller may not read what the webhook delivers.
     fn webhook_caller(&self, webhook: &Webhook, state: &State) -> Option<Caller> {
-        let (no_address, via) = (IpAddr::V4(Ipv4Addr::UNSPECIFIED), "webhook");
+        let (no_address, via) = (ClientAddress::Absent, "webhook");
         let Issuer { name, authority } = &webhook.owner.issuer;
         let caller = match authority {
             Authority::Full => Caller::new(name, no_address, via),
@@ -282,6 +285,13 @@ fn resolve_authorization(
         settings.authorization.clone_from(&current.authorization);
     }
     Ok(())
+}
+
+/// The scheme, host and port of a URL that [`check`] has accepted. Its path and query may hold the receiver's token.
+fn origin(url: &str) -> String {
+    let uri = url.parse::<Uri>().unwrap_or_default();
+    let authority = uri.authority().map_or("", |authority| authority.as_str());
+    format!("https://{authority}")
 }
 
 fn audit_text(summary: String, settings: &Settings) -> AuditText {

@@ -90,7 +90,7 @@ pub(crate) async fn open_session(
     let client = server.router.clients.add();
     let connection = Connection {
         stream: client.stream,
-        address: negotiation.address,
+        address: negotiation.address.ip(),
         is_secure: negotiation.is_secure,
         carbons: options.carbons,
         device: options.device,

@@ -3,11 +3,11 @@
 //!
 //! Every step has time and size limits, and its memory is freed once the client has a session.
 
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use hearth_base::addresses::ClientAddress;
 use hearth_base::guests::is_guest;
 use hearth_base::ids;
 use hearth_base::jid::{BareJid, Localpart};
@@ -59,7 +59,7 @@ pub(crate) enum PostAuth {
 pub(crate) struct Negotiation<'c> {
     pub server: &'c Arc<Server>,
     pub channel: &'c mut Channel,
-    pub address: IpAddr,
+    pub address: ClientAddress,
     pub is_secure: bool,
     /// Whether the operator accepts passwords on this connection even without encryption.
     pub allows_plain: bool,
@@ -133,7 +133,7 @@ impl Negotiation<'_> {
                 .and_then(|(jid, _)| jid.bare.local_name(self.server.service.domain())),
         };
         user.filter(|name| !is_guest(name))
-            .map_or_else(|| Intake::anonymous(self.address), Intake::of)
+            .map_or_else(|| Intake::anonymous(self.address.ip()), Intake::of)
     }
 
     /// Waits for a request that binds a resource or resumes a session. The client can try again after

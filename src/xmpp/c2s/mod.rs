@@ -103,7 +103,7 @@ impl Session {
                 if let Some(old) = connection.take() {
                     close_in_background(old, StreamCondition::Conflict.into());
                 }
-                self.address = new.address;
+                self.sender.address = new.address;
                 let connection = connection.insert(new);
 
                 let resumed = self.resume(connection, &mut progress, received);

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use data_encoding::HEXLOWER_PERMISSIVE;
+use hearth_base::addresses::ClientAddress;
 use hearth_base::ids;
 use hearth_base::jid::Domain;
 use hearth_base::panics::{Protocol, contain};
@@ -87,7 +88,7 @@ async fn handshake(
     let credentials = registered_credentials(&state, domain.as_ref())?;
 
     let claim = Claim::Principal(Principal::Component(credentials.domain.clone()));
-    let request = LoginRequest::new(claim, address, VIA);
+    let request = LoginRequest::new(claim, ClientAddress::Known(address), VIA);
     let Ok(mut attempt) = service.login_gate.enter(&state, request).await else {
         let error = StreamError::new(StreamCondition::PolicyViolation);
         return Err(error

@@ -22,15 +22,14 @@ pub(crate) mod tls;
 pub mod tls_stream;
 pub(crate) mod transport;
 
-use std::net::IpAddr;
-
 use admission::ConnectionPermit;
 use channel::Channel;
+use hearth_base::addresses::ClientAddress;
 use hearth_base::telemetry::metrics::xmpp::SessionGaugeGuard;
 
 pub struct Connection {
     pub channel: Channel,
-    pub address: IpAddr,
+    pub address: ClientAddress,
     pub is_secure: bool,
     pub _permit: ConnectionPermit,
     /// Counts the connection in the sessions metric until it is dropped.

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hearth_base::addresses::ClientAddress;
 use hearth_base::panics::{Protocol, contain};
 use hearth_base::port_probe;
 use hearth_base::telemetry::LogRateLimit;
@@ -95,7 +96,7 @@ fn admit_client(
     let client = IncomingConnection {
         wire: ClientSocket::Tcp(socket),
         is_proxy: server.service.forwarding.trusts(address),
-        address,
+        address: ClientAddress::Known(address),
         transport_kind,
         is_secure: false,
         allows_plain: false,
@@ -143,9 +144,9 @@ fn admit_server(server: &Arc<Server>, mut socket: TcpStream, address: IpAddr, is
 /// Serves a client. Returns false if a connection limit is reached.
 pub(crate) fn serve(server: &Arc<Server>, client: IncomingConnection) -> bool {
     // Behind a proxy, the limit per address applies once the client's own address is known.
-    let address = (!client.is_proxy).then_some(client.address);
+    let address = (!client.is_proxy).then_some(client.address.ip());
     let Some((permit, pre_auth)) = server.admission.admit(address) else {
-        record_rejection(client.address);
+        record_rejection(client.address.ip());
         return false;
     };
 
@@ -167,7 +168,7 @@ async fn handle_connection(
     if let ClientSocket::Tcp(socket) = &mut client.wire {
         let source = Box::pin(source_address(
             socket,
-            client.address,
+            client.address.ip(),
             client.is_proxy,
             &mut pre_auth,
             server.node.stopped(),
@@ -175,7 +176,7 @@ async fn handle_connection(
         let Some(address) = source.await else {
             return;
         };
-        client.address = address;
+        client.address = ClientAddress::Known(address);
     }
 
     let rate_limiter = ClientRateLimiter::new(&server.service.config().xmpp);
@@ -302,7 +303,7 @@ fn record_rejection(address: IpAddr) {
 /// A client that has just connected.
 pub(crate) struct IncomingConnection {
     pub wire: ClientSocket,
-    pub address: IpAddr,
+    pub address: ClientAddress,
     /// Whether the address is that of a trusted proxy.
     pub is_proxy: bool,
     pub transport_kind: ClientTransport,
@@ -315,7 +316,7 @@ pub(crate) struct IncomingConnection {
 /// An [`IncomingConnection`] without its transport.
 struct ConnectionMeta {
     accepted_at: Instant,
-    address: IpAddr,
+    address: ClientAddress,
     transport_kind: ClientTransport,
     is_secure: bool,
     allows_plain: bool,

@@ -1,17 +1,17 @@
 //! Where an HTTP request comes from, taking trusted proxies into account.
 
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::IpAddr;
 
 use actix_web::HttpRequest;
 use actix_web::http::header::{self, AsHeaderName};
-use hearth_base::addresses::Forwarding;
+use hearth_base::addresses::{ClientAddress, Forwarding};
 use hearth_base::telemetry::metrics::xmpp::ClientTransport;
 
 use super::accept::IncomingConnection;
 use crate::connection::transport::ClientSocket;
 
 pub(super) struct Origin {
-    address: IpAddr,
+    address: ClientAddress,
     is_secure: bool,
     /// See [`IncomingConnection::allows_plain`].
     allows_plain: bool,
@@ -19,21 +19,21 @@ pub(super) struct Origin {
 
 impl Origin {
     pub(super) fn of(forwarding: &Forwarding, request: &HttpRequest, allows_plain: bool) -> Self {
-        let hops = values(request, header::X_FORWARDED_FOR);
         Self {
-            address: forwarding.client(peer(request), hops.into_iter()),
+            address: hearth_http::client_address(forwarding, request),
             is_secure: hearth_http::is_secure(forwarding, request),
             allows_plain,
         }
     }
 
+    /// The address by which limits are counted.
     pub(super) fn address(&self) -> IpAddr {
-        self.address
+        self.address.ip()
     }
 
     /// Whether the request has used HTTPS, or has not left the machine.
     pub(super) fn is_private(&self) -> bool {
-        self.is_secure || self.address.is_loopback()
+        self.is_secure || self.address.ip().is_loopback()
     }
 
     pub(super) fn is_secure(&self) -> bool {
@@ -54,12 +54,6 @@ impl Origin {
             allows_plain: self.allows_plain,
         }
     }
-}
-
-/// The address at the other end of the connection.
-fn peer(request: &HttpRequest) -> IpAddr {
-    let peer = request.peer_addr().map(|peer| peer.ip().to_canonical());
-    peer.unwrap_or(Ipv4Addr::UNSPECIFIED.into())
 }
 
 fn values(request: &HttpRequest, name: impl AsHeaderName) -> Vec<&str> {

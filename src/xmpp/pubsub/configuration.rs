@@ -27,7 +27,7 @@ impl NodeRequest<'_> {
                 &self.state,
                 self.sender.service().domain(),
                 &self.sender.jid.bare,
-                self.sender.client_address(&self.state),
+                self.sender.address,
             )
         {
             return Err(StanzaCondition::Forbidden.into());

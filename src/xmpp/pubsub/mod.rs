@@ -109,7 +109,7 @@ fn check_readable(
 }
 
 fn administers_service(sender: &Sender, state: &State) -> bool {
-    let from = sender.client_address(state);
+    let from = sender.address;
     is_administrator(state, sender.service().domain(), &sender.jid.bare, from)
 }
 

@@ -14,10 +14,10 @@ pub(crate) mod maintenance;
 pub(crate) mod progress;
 mod sending;
 
-use std::net::IpAddr;
 use std::sync::Arc;
 
 use clients::{BoundClient, RegisteredClient};
+use hearth_base::addresses::ClientAddress;
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_service::{Caller, ServiceError};
 use progress::InFlight;
@@ -31,7 +31,6 @@ pub(crate) const VIA: &str = "XMPP";
 pub(crate) struct Session {
     pub sender: Sender,
     pub user: Localpart,
-    pub address: IpAddr,
     pub client: RegisteredClient,
 }
 
@@ -47,7 +46,7 @@ impl Session {
     pub(crate) fn new(
         server: Arc<Server>,
         user: Localpart,
-        address: IpAddr,
+        address: ClientAddress,
         bound: BoundClient,
     ) -> Self {
         let BoundClient {
@@ -59,12 +58,12 @@ impl Session {
             server,
             jid,
             serial,
+            address,
             local_client: Some(Arc::clone(&client)),
         };
         Self {
             sender,
             user,
-            address,
             client,
         }
     }

@@ -195,7 +195,7 @@ impl Session {
             .resume_session(
                 self.jid.clone(),
                 self.serial,
-                connection.address,
+                connection.address.ip(),
                 connection.is_secure,
             )
             .await

@@ -3,6 +3,7 @@
 //! A form first makes its change in a dry run, and the rules that admit a request are applied to
 //! the result. Whether anybody can log in again afterwards is checked by the service, for every write.
 
+use hearth_base::addresses::ClientAddress;
 use hearth_base::jid::BareJid;
 use hearth_service::Caller;
 use hearth_state::State;
@@ -28,8 +29,14 @@ pub(super) async fn check(call: &Call, dry_run: &Caller) -> Result<()> {
     let edited = service.read_for(dry_run).await?;
     let address = call.viewer.address;
     if !service.auth.allows_address(&edited, address) {
+        let remedy = match address {
+            ClientAddress::BehindProxy(proxy) => format!(
+                "Your address is unknown behind the proxy at {proxy}. If that is yours, first list it in proxies.trusted and have it send X-Forwarded-For"
+            ),
+            _ => format!("Add your address, {address}"),
+        };
         return Err(refusal(&format!(
-            "The allowed addresses also apply to the console. Add your address, {address}"
+            "The allowed addresses also apply to the console. {remedy}"
         )));
     }
     if !keeps_role(call, &edited) {

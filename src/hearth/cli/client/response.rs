@@ -39,14 +39,16 @@ impl ApiResponse {
         })
     }
 
-    /// Returns the response if its status is 2xx, and prints its warnings.
+    /// Returns the response if its status is 2xx. Prints its warnings, and those of a 401, whose body gives no reason.
     ///
     /// # Errors
     /// A one-line error with the status and the node's message.
     pub(crate) fn success(self) -> Result<Self, Failure> {
         let status = self.status();
-        if (200..=299).contains(&status) {
+        if matches!(status, 200..=299 | 401) {
             self.warnings().for_each(|text| warn(&text));
+        }
+        if (200..=299).contains(&status) {
             return Ok(self);
         }
 

@@ -3,9 +3,9 @@
 //! The property is read-only, but earlier releases let it be overwritten or deleted. Chat services
 //! cannot be renamed or deleted, so their addresses still show the domain of the store.
 
-use std::net::Ipv4Addr;
 use std::sync::Arc;
 
+use hearth_base::addresses::ClientAddress;
 use hearth_base::jid::Domain;
 use hearth_base::worker::{Next, Worker};
 use hearth_service::properties::{API_SECRET, DOMAIN};
@@ -97,7 +97,7 @@ async fn restore(service: &Service, damaged: Option<&str>) -> Result<(), Service
     }
 
     tracing::warn!(stored = damaged, %domain, "xmpp.domain was overwritten or deleted; restoring it");
-    let caller = Caller::new("the server", Ipv4Addr::LOCALHOST.into(), "startup repair");
+    let caller = Caller::new("the server", ClientAddress::LOCALHOST, "startup repair");
     service
         .properties
         .set_property(&caller, DOMAIN.key, domain.to_string())

@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 
 use hearth_base::clock::Timestamp;
 use hearth_base::config::WebhookFormat;
-use hearth_base::telemetry::health::Severity;
+use hearth_base::telemetry::health::{Check, Severity};
 use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_cluster::Overview;
 use hearth_cluster::health_report::Verdict;
@@ -154,6 +154,7 @@ impl Notifier {
     pub(super) fn is_wanted(&self, key: &IncidentKey, severity: Severity) -> bool {
         self.media().next().is_some()
             && severity >= self.backend.config().notifications.min_severity
+            && Check::named(&key.check).is_none_or(Check::notifies)
             && !is_silenced(&self.backend, &key.check, key.node)
     }
 

@@ -1,10 +1,10 @@
 //! Sends notifications as XMPP messages. A recipient that fails holds back only its own.
 
 use std::collections::VecDeque;
-use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
+use hearth_base::addresses::ClientAddress;
 use hearth_base::clock::{DAY, Timestamp};
 
 use super::{Delivery, Failure, Notification, unavailable};
@@ -83,7 +83,7 @@ async fn post(
     to: &str,
     notification: &Notification,
 ) -> Result<(), String> {
-    let caller = Caller::new("the server", Ipv4Addr::LOCALHOST.into(), "notification");
+    let caller = Caller::new("the server", ClientAddress::LOCALHOST, "notification");
     // A message can quote an error of another server.
     let mut body = notification.text();
     body.retain(hearth_base::xml::is_allowed);

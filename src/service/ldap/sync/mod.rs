@@ -10,6 +10,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use hearth_base::addresses::ClientAddress;
 use hearth_base::clock::{DAY, Timestamp};
 use hearth_base::jid::Localpart;
 use hearth_ldap::{Connection, LdapError, Server};
@@ -130,7 +131,7 @@ impl LdapManager {
                 refuses_lockout: false,
                 ..match caller {
                     Some(caller) => caller.clone(),
-                    None => Caller::new("directory", connection.peer, "LDAP"),
+                    None => Caller::new("directory", ClientAddress::Known(connection.peer), "LDAP"),
                 }
             },
             known: present_users(&state).count(),

@@ -1,10 +1,10 @@
 //! The new node's side of a handover: proposes the move, then waits for the state from the old
 //! node.
 
-use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use hearth_base::addresses::ClientAddress;
 use hearth_base::jid::{BareJid, Jid};
 use hearth_base::panics::{Protocol, contain};
 use hearth_service::rosters::visibility::watched;
@@ -210,7 +210,6 @@ fn spawn_detached(
     };
 
     // The client's address is set when it resumes.
-    let unspecified = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
-    let session = Session::new(Arc::clone(server), user, unspecified, bound);
+    let session = Session::new(Arc::clone(server), user, ClientAddress::Absent, bound);
     session.spawn(None, progress);
 }
