@@ -3,9 +3,10 @@
 import re
 import stat
 
-from harness.cli import cli_output
+from harness.cli import cli_output, run_cli
 from harness.contents.queries import answers, arrivals
 from harness.contents.run import KEEPING, Contents
+from harness.imports import decisions, warnings
 from harness.node import DOMAIN, Node
 from harness.released import differences
 from harness.waiting import eventually
@@ -42,6 +43,24 @@ def test_another_server_gives_the_same_answers_after_an_export(tmp_path):
     assert "iVBORw0KGgo=" in new.api("GET", picture, own=True).text
     for node in (old, new):
         assert node.stop() == 0, "".join(node.log)
+
+
+def test_an_import_asks_for_the_secrets_that_an_export_omits_and_keeps_those_of_the_cluster(tmp_path):
+    old, new = Node().serving(), Node().serving()
+    file, secret = tmp_path / "all.xml", "oidc.clientSecret"
+    assert old.api("PATCH", "/properties", own=True, json={secret: "planted", "bot.token": "planted", "lamp": "on"}).ok
+    cli_output(old, "export", file)
+    assert "planted" not in file.read_text()
+    assert (decisions(file), warnings(file)) == ({secret}, {"bot.token"})
+    assert run_cli(new, "import", file).returncode != 0
+
+    assert new.api("PATCH", "/properties", own=True, json={secret: "own"}).ok
+    cli_output(new, "import", "--replace", "--api-access", file)
+    assert new.api("GET", "/properties", own=True).json().keys() & {secret, "bot.token", "lamp"} == {secret, "lamp"}
+    (tmp_path / "own.yaml").write_text(f"properties: {{{secret}: own}}")
+    assert run_cli(new, "manifest", "diff", tmp_path / "own.yaml").returncode == 0
+    for node in (old, new):
+        node.kill()
 
 
 def test_an_export_needs_the_rights_of_a_backup(node):

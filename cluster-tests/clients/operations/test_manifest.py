@@ -241,7 +241,8 @@ def test_values_are_read_as_people_write_them_and_an_export_has_no_credentials(e
     manifest(node, "apply", text, environment={"KEY": "genie\r\n"}, check=True)
 
     stored = node.api("GET", "/properties", own=True).json()
-    assert [stored[key] for key in ("xmpp.auth.anonymous", "admin.authorizedJIDs", "portal.apiKey")] == ["false", f"ann@{DOMAIN},bob@{DOMAIN}", "genie"]
+    assert [stored[key] for key in ("xmpp.auth.anonymous", "admin.authorizedJIDs", "portal.apiKey")] == ["false", f"ann@{DOMAIN},bob@{DOMAIN}", "***"]
+    assert manifest(node, "diff", "properties: {portal.apiKey: {env: KEY}}", environment={"KEY": "genie"}).returncode == 0
     assert node.api("GET", "/groups/Irish").json()["members"] == [f"o\\27hara@{DOMAIN}"]
 
     exported = export(node)

@@ -4,7 +4,6 @@
 //! again: nothing is submitted.
 
 use data_encoding::BASE64URL_NOPAD;
-use hearth_service::manifest::is_secret_property;
 use hearth_service::properties::is_masked;
 use hearth_state::State;
 
@@ -37,7 +36,7 @@ fn is_secret(state: &State, form: &Fields, name: &str, value: &str) -> bool {
     };
 
     let is_switch = matches!(value, "true" | "false");
-    !is_switch && (is_masked(state, key) || is_secret_property(key))
+    !is_switch && is_masked(state, key)
 }
 
 #[cfg(test)]

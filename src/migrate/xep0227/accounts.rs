@@ -6,7 +6,7 @@ use std::path::Path;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{Domain, Jid, Localpart};
 use hearth_base::secrets::{Credential, ScramHash, Secret};
-use hearth_service::export::{JSON_NS, PERSONAL_DATA_NS};
+use hearth_service::export::{JSON_NS, OMITTED_PROPERTY, PERSONAL_DATA_NS, SERVER_NS};
 use hearth_service::import::check;
 use hearth_service::import::line::{Account, Contact, Line, Roster, Seen};
 use hearth_service::profiles::vcard4;
@@ -14,7 +14,7 @@ use hearth_service::rosters::NICKNAME_MAX;
 use hearth_state::rosters::Subscription;
 use hearth_xml::{Element, ns};
 
-use super::extensions::ServerExtensions;
+use super::extensions::{self, ServerExtensions};
 use super::nodes::{self, Nodes};
 use super::second_pass::{SecondPass, SecondPassOutput, VcardFormat};
 use super::{ExportVisitor, archived, offline, parse_time, read};
@@ -484,6 +484,10 @@ impl ExportVisitor for Accounts {
                         &mut self.message_digest,
                     );
                 }
+            }
+            ("server", OMITTED_PROPERTY, SERVER_NS) if self.options.parts.has(Part::Settings) => {
+                let key = part.attr("key").unwrap_or_default();
+                extensions::report_omitted_property(key, &self.options, &mut self.report);
             }
             ("user", ..) => self.user_data(owner, &part),
             _ => {}

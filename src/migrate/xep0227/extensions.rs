@@ -4,11 +4,12 @@ use hearth_base::jid::Domain;
 use hearth_service::Invalid;
 use hearth_service::import::check;
 use hearth_service::import::line::Line;
+use hearth_service::properties::ALL;
 use hearth_xml::Element;
 
 use crate::api_access::API_ACCESS_PROPERTIES;
 use crate::merge::MessageDigest;
-use crate::report::Report;
+use crate::report::{Remedy, Report, Severity};
 use crate::{Options, archiving};
 
 /// The records that are small enough to keep in memory.
@@ -35,6 +36,33 @@ fn validate(line: &Line, domain: &Domain) -> Result<(), Invalid> {
         Line::Message(message) => check::message(message.clone(), domain).map(drop),
         _ => Ok(()),
     }
+}
+
+/// Reports a secret property that the export has left out. The cluster keeps its own value.
+pub(crate) fn report_omitted_property(key: &str, options: &Options, report: &mut Report) {
+    // Every cluster has an API secret, so its presence settles nothing.
+    if API_ACCESS_PROPERTIES.contains(&key) {
+        if options.api_access {
+            report.warn(
+                key,
+                "an export contains no secrets, so this cluster keeps its own",
+            );
+        }
+        return;
+    }
+
+    // Without its secret, an imported directory or identity provider would let nobody log in.
+    let severity = match ALL.iter().any(|property| property.key() == key) {
+        true => Severity::Decision,
+        false => Severity::Warning,
+    };
+    let remedy = Remedy {
+        key: key.to_owned(),
+        value: None,
+    };
+    let reason =
+        "an export contains no secrets: set it on this cluster first, with hearth property set";
+    report.note_unless(severity, remedy, key, reason);
 }
 
 impl ServerExtensions {

@@ -22,7 +22,7 @@ async fn read(call: &Call) -> Result<Download> {
 /// does not cover groups, rooms, federation rules and settings, so Hearth adds them in a `server` element in the
 /// namespace `urn:hearth:server:0`, each as a `json` element that holds one line for `POST /import`. API keys, external
 /// components, push registrations, the permissions of delegated administrators and the audit log are included only in
-/// backups.
+/// backups. So are secret properties: for each, an `omitted-property` element has only its `key`.
 #[endpoint(GET "/hearth/v1/export", BACKUP)]
 async fn export(call: &Call) -> Result<Download> {
     Ok(call.service.export.export_all(&call.caller).await?)

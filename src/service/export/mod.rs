@@ -25,7 +25,7 @@ use hearth_xml::XmlWriter;
 
 use self::account::Account;
 pub use self::personal::PERSONAL_DATA_NS;
-pub use self::server::{JSON_NS, SERVER_NS};
+pub use self::server::{JSON_NS, OMITTED_PROPERTY, SERVER_NS};
 use super::archive::Archive;
 use super::download::Download;
 use super::{AuditText, Caller, ServiceError, files};
@@ -141,7 +141,7 @@ impl Exporter {
     }
 
     /// Exports everything that another server can import: all accounts with their SCRAM
-    /// credentials, groups, rooms and settings.
+    /// credentials, groups, rooms and the settings that are not secret.
     ///
     /// # Errors
     /// The cluster is unavailable, or this node is busy with other downloads.

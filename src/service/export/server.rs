@@ -1,5 +1,5 @@
 //! Exports server-wide data that XEP-0227 does not cover: groups, rooms with their messages, PubSub
-//! nodes, shared bookmarks, federation and communication rules, and system properties.
+//! nodes, shared bookmarks, federation and communication rules, and system properties except the secret ones.
 //!
 //! Each is a JSON object (XEP-0335) in the format that `POST /hearth/v1/import` accepts.
 
@@ -23,12 +23,15 @@ use crate::import::line::{
     Affiliated, ChatService, Group, ImportedBookmark, ImportedRule, ImportedRules, Item, Line,
     Message, Node, Property, RemoteDomain, Room, RoomName, RoomVcard, Subject,
 };
+use crate::properties::is_masked;
 use crate::pubsub::read;
 
 /// The XML namespace of server-wide data, and of attributes that Hearth adds to other elements.
 pub const SERVER_NS: &str = "urn:hearth:server:0";
 /// The namespace of JSON containers (XEP-0335).
 pub const JSON_NS: &str = "urn:xmpp:json:0";
+/// The element that names a secret property, which an export leaves out.
+pub const OMITTED_PROPERTY: &str = "omitted-property";
 /// The attribute with an item's publication time.
 pub(crate) const PUBLISHED_AT_ATTRIBUTE: &str = "h:at";
 /// The maximum size of the PubSub items in one JSON object, in bytes.
@@ -191,6 +194,15 @@ fn properties(state: &State, xml: &mut XmlWriter) -> io::Result<()> {
         .iter()
         .filter(|(key, _)| **key != CLUSTER_KEY);
     for (key, stored) in exported {
+        // Neither a mask nor an empty value stands in for a secret, because an import would store it.
+        if is_masked(state, key) {
+            if !stored.value.is_empty() {
+                xml.empty(OMITTED_PROPERTY, &[("key", key)])?;
+                xml.raw("\n")?;
+            }
+            continue;
+        }
+
         let property = Property {
             key: key.clone(),
             value: stored.value.clone(),

@@ -19,7 +19,7 @@ use super::Kind;
 use crate::communication_rules::{MAX_DESCRIPTION_CHARS, action_name, party_name};
 use crate::federation::policy_name;
 use crate::patch::{BookmarkDocument, Document, GroupDocument, RoomDocument};
-use crate::properties::{DOMAIN, is_flag_or_number, is_masked, is_secret_key};
+use crate::properties::{DOMAIN, is_masked};
 use crate::rooms::services;
 use crate::{Caller, Invalid};
 
@@ -199,25 +199,6 @@ pub(super) fn reads_secrets(caller: &Caller, kind: Kind) -> bool {
         writes: true,
     });
     caller.has_scope(Area::Backup.read()) || kind == Kind::Rooms && changes_rooms
-}
-
-/// Whether a manifest treats this property as a secret. The API masks fewer, because Openfire's clients read the others.
-pub fn is_secret_property(key: &str) -> bool {
-    let last = key.rsplit('.').next().unwrap_or_default().to_lowercase();
-    let is_credential = [
-        "keypass",
-        "trustpass",
-        "passphrase",
-        "apikey",
-        "api-key",
-        "api_key",
-        "token",
-        "privatekey",
-    ]
-    .iter()
-    .any(|word| last.ends_with(word));
-
-    is_secret_key(key) || is_credential && !is_flag_or_number(key)
 }
 
 type Items = Box<dyn Iterator<Item = ManifestItem>>;

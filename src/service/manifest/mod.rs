@@ -30,8 +30,8 @@ use tokio::sync::Semaphore;
 pub use self::declared::{ItemError, ItemRef, Manifest, ManifestError, PLACEHOLDER};
 use self::draft::{Draft, Drafter};
 pub use self::items::{
-    FederationDocument, ManifestItem, ManifestSection, RuleDocument, ServiceDocument,
-    is_secret_property, items, room_name, secret_digest,
+    FederationDocument, ManifestItem, ManifestSection, RuleDocument, ServiceDocument, items,
+    room_name, secret_digest,
 };
 pub use self::kind::Kind;
 pub use self::report::{ChangeAction, ChangeReport, FieldChange, ItemChange, ItemWarning, Lockout};

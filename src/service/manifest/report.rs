@@ -16,9 +16,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::draft::Draft;
-use super::{
-    FederationDocument, ItemRef, Kind, RuleDocument, ServiceDocument, is_secret_property, room_name,
-};
+use super::{FederationDocument, ItemRef, Kind, RuleDocument, ServiceDocument, room_name};
 use crate::Caller;
 use crate::communication_rules::deleted_rule_group;
 use crate::patch::{
@@ -404,7 +402,7 @@ fn property_change(key: &str, before: &State, after: &State) -> ItemChange {
     let [old, new] = [before, after].map(|state| state.properties.value(key));
     let mut change = ItemChange::new(Kind::Properties, key, old.is_some(), new.is_some());
 
-    let is_secret = is_secret_property(key) || is_masked(before, key);
+    let is_secret = is_masked(before, key);
     change.fields.push(match is_secret {
         true => FieldChange::secret("value", old.is_some(), new.is_some()),
         false => FieldChange {

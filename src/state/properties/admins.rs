@@ -121,7 +121,7 @@ impl Properties {
             admins.push(jid.clone());
         }
         let admins: Vec<&str> = admins.iter().map(BareJid::as_str).collect();
-        self.change(ADMINS.into(), admins.join(","))
+        self.change(cx, ADMINS.into(), admins.join(","))
     }
 
     /// Updates the admin group's members, and emits an effect if the administrators changed.

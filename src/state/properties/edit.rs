@@ -5,8 +5,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{MAX_PROPERTIES, Properties, is_secret, quoted};
-use crate::{Event, Output, Refusal};
+use super::{MAX_PROPERTIES, Properties, quoted};
+use crate::{Context, Event, Output, Refusal};
 
 /// The maximum number of edits in one command, which bounds its audit entry.
 pub const MAX_EDITS: usize = 64;
@@ -59,7 +59,7 @@ impl Properties {
     }
 
     /// Applies all edits or none.
-    pub(super) fn edit(&mut self, mut edits: Vec<Edit>) -> Result<Output, Refusal> {
+    pub(super) fn edit(&mut self, cx: &Context, mut edits: Vec<Edit>) -> Result<Output, Refusal> {
         if edits.len() > MAX_EDITS {
             return Err(Refusal::TooManyProperties);
         }
@@ -74,7 +74,7 @@ impl Properties {
         }
         let (mut events, mut lines) = (Vec::new(), Vec::new());
         for Edit { key, old, new } in edits {
-            let masked = is_secret(&key) || self.get(&key).is_some_and(|old| old.encrypted);
+            let masked = self.is_hidden(&key, cx.rules());
             let shown = |value: Option<&str>| {
                 value.map_or_else(|| "not set".to_owned(), |value| quoted(value, masked))
             };
@@ -96,6 +96,7 @@ impl Properties {
 #[allow(clippy::unwrap_used)]
 mod tests {
     use super::*;
+    use crate::properties::tests::cx;
 
     fn edit(key: &str, old: Option<&str>, new: Option<&str>) -> Edit {
         Edit {
@@ -109,7 +110,7 @@ mod tests {
     fn one_outdated_value_refuses_all_edits() {
         let mut properties = Properties::default().edited(&[edit("b", None, Some("2"))]);
         let edits = vec![edit("a", None, Some("1")), edit("b", Some("1"), Some("1"))];
-        let refusal = properties.edit(edits).unwrap_err();
+        let refusal = properties.edit(&cx(), edits).unwrap_err();
         assert_eq!(refusal, Refusal::PreconditionFailed);
         assert_eq!(properties.value("a"), None);
     }
@@ -123,7 +124,7 @@ mod tests {
             edit("a.b", Some("1"), Some("1")),
             edit("password", None, Some("hunter2")),
         ];
-        let note = properties.edit(edits).unwrap().note.unwrap();
+        let note = properties.edit(&cx(), edits).unwrap().note.unwrap();
         assert_eq!(note, "a: '1' → not set\npassword: not set → (hidden)");
         assert_eq!(properties.value("a"), None);
         assert_eq!(properties.value("a.b"), Some("1"));

@@ -7,7 +7,7 @@ use hearth_base::jid::{Domain, Localpart};
 
 use super::*;
 
-fn cx() -> Context {
+pub(super) fn cx() -> Context {
     Context {
         id_offset: 0,
         index: 1,
@@ -234,12 +234,40 @@ fn secrets_are_recognized_by_their_keys() {
         "a.PASSWD",
         "cookieKey",
         "clientSecretX",
+        "plugin.push.apiKey",
+        "plugin.push.api_key",
+        "plugin.bot.ACCESS_TOKEN",
+        "xmpp.socket.ssl.keypass",
+        "jwt.private.key",
     ] {
         assert!(is_secret(key), "{key}");
     }
-    for key in ["xmpp.domain", "plugin.restapi.enabled", "sasl.mechs"] {
+    for key in [
+        "xmpp.domain",
+        "plugin.restapi.enabled",
+        "sasl.mechs",
+        "sasl.token-days",
+        "bot.token.url",
+    ] {
         assert!(!is_secret(key), "{key}");
     }
+}
+
+#[test]
+fn the_audit_log_hides_a_token_from_the_format_that_says_so() {
+    let note = |format| {
+        let set = Command::Set {
+            key: "bot.token".into(),
+            value: "sesame".into(),
+        };
+        let cx = Context { format, ..cx() };
+        let output = Properties::default().execute(&cx, set, &ReadSet::default());
+        output.unwrap().note.unwrap()
+    };
+
+    let first = crate::FormatRules::first_format(crate::FormatRules::hides_credential_properties);
+    assert!(note(first - 1).ends_with("'sesame'"));
+    assert!(note(first).ends_with("(hidden)"));
 }
 
 #[test]

@@ -77,8 +77,6 @@ impl Draft {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Secrecy {
     None,
-    /// Manifests do not show it, but whoever may read its kind can read it elsewhere.
-    Omitted,
     Masked,
 }
 

@@ -8,7 +8,7 @@ use hearth_state::properties::{
 use hearth_state::{State, is_guarded_property};
 
 use super::{Declared, Drafter, Secrecy};
-use crate::manifest::{ItemError, ItemRef, Kind, is_secret_property};
+use crate::manifest::{ItemError, ItemRef, Kind};
 use crate::properties::{API_AUTH, AUDIT_DAYS, DOMAIN, FEED_DAYS, is_masked, warning};
 use crate::{Caller, ServiceError};
 
@@ -34,7 +34,7 @@ struct Write {
 }
 
 fn is_prunable(state: &State, key: &str, value: &str) -> bool {
-    let is_secret = (is_masked(state, key) || is_secret_property(key)) && !value.is_empty();
+    let is_secret = is_masked(state, key) && !value.is_empty();
     let is_protected = NEVER_PRUNED.iter().any(|prefix| key.starts_with(prefix));
     !is_secret && !is_protected && ![DOMAIN.key, CLUSTER_KEY].contains(&key)
 }
@@ -150,7 +150,7 @@ impl Drafter<'_> {
     ) -> Result<Option<Option<String>>, ServiceError> {
         let key = item.name.as_str();
         let stored = state.properties.value(key);
-        let is_secret = is_masked(state, key) || is_secret_property(key);
+        let is_secret = is_masked(state, key);
 
         let declared = match self.parse(item.text)? {
             serde_json::Value::String(text) if !is_secret => {
@@ -161,8 +161,7 @@ impl Drafter<'_> {
 
         // An empty value is no secret.
         let secrecy = match is_secret && stored != Some("") {
-            true if is_masked(state, key) => Secrecy::Masked,
-            true => Secrecy::Omitted,
+            true => Secrecy::Masked,
             false => Secrecy::None,
         };
         let Some(value) = self.secret(item, declared, stored, secrecy)? else {
@@ -172,9 +171,12 @@ impl Drafter<'_> {
         if let (None, Some(text)) = (stored, warning(key)) {
             self.warn(&item.source, text);
         }
-        self.manager
-            .properties
-            .validated_patch(key, value)
-            .map(Some)
+        let value = self.manager.properties.validated_patch(key, value)?;
+
+        // Only now can the API's secret be compared, as a hash.
+        let source = ItemRef::new(Kind::Properties, key);
+        let can_compare = !self.draft.unknown_secrets.contains(&source);
+        let is_stored = can_compare && value.as_deref() == stored;
+        Ok((!is_stored).then_some(value))
     }
 }

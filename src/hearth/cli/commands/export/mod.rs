@@ -25,8 +25,8 @@ const DEFAULT_FILE_NAME: &str = "hearth.xml";
 /// messages, groups, rooms and settings.
 ///
 /// The format is XEP-0227, with extensions that only `hearth import` reads. Use --for to move to
-/// ejabberd or Prosody. An export contains password hashes and all messages, and without --for also
-/// the API secret and the LDAP bind password, so keep it safe.
+/// ejabberd or Prosody. An export contains password hashes and all messages, so keep it safe. Secret
+/// properties, such as the API secret and the LDAP bind password, are named but not exported.
 #[derive(Args, Debug)]
 pub(crate) struct Export {
     /// The file to write; in a directory it is called hearth.xml [default: standard output].

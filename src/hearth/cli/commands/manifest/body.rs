@@ -3,12 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hearth_service::Invalid;
-use hearth_service::manifest::{
-    FederationDocument, ItemRef, Kind, RuleDocument, ServiceDocument, is_secret_property,
-};
+use hearth_service::manifest::{FederationDocument, ItemRef, Kind, RuleDocument, ServiceDocument};
 use hearth_service::patch::{
     BookmarkDocument, Document, GroupDocument, RoomDocument, patch_schema,
 };
+use hearth_service::properties::is_secret_property;
 use hearth_service::properties::property::Kind as ValueKind;
 use hearth_service::properties::registry::REGISTRY;
 use hearth_state::properties::canonical_key;

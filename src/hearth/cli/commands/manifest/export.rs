@@ -3,7 +3,8 @@
 use std::io::BufReader;
 
 use hearth_rest::handlers as api;
-use hearth_service::manifest::{Kind, ManifestItem, ManifestSection, is_secret_property};
+use hearth_service::manifest::{Kind, ManifestItem, ManifestSection};
+use hearth_service::properties::is_secret_property;
 use serde_json::{Map, Value, json};
 
 use super::secrets;
