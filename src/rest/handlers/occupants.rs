@@ -82,7 +82,7 @@ async fn occupants(call: &Call, room: RoomPath) -> Result<Listing<Occupants>> {
 /// Read the recent message history.
 ///
 /// Returns the history that a joining user would receive: the last 25 messages with a body, oldest first, without
-/// private messages. The `body` of a removed message is `[retracted by the author]` or `[removed by a moderator]`. The
+/// private and expired messages. The `body` of a removed message is `[retracted by the author]` or `[removed by a moderator]`. The
 /// stanza that announced the removal is listed with its fallback text, or as `[retracted a message]` or `[removed a
 /// message]`.
 ///
@@ -97,8 +97,7 @@ async fn history(call: &Call, room: RoomPath) -> Result<Listing<RoomMessages>> {
     let state = call.state().await?;
     let (address, room) = room.find(&state)?;
     let messages = room
-        .history
-        .iter()
+        .retained_history(&state.messages)
         .map(|entry| message(&address, room, entry))
         .collect();
     Ok(listing::buffered(call.accept, messages))

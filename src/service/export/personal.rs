@@ -149,13 +149,14 @@ pub(crate) fn write(account: &Account, xml: &mut XmlWriter) -> io::Result<()> {
     xml.close("person")
 }
 
-/// Writes the user's messages in the histories of rooms, and the subjects that they have set. Both outlive
-/// the archive.
+/// Writes the user's messages in the histories of rooms, unless they have expired, and the subjects that they have set.
 fn write_room_texts(account: &Account, xml: &mut XmlWriter) -> io::Result<()> {
-    for text in account
-        .state()
-        .room_texts_by(account.username, &account.jid)
-    {
+    let state = account.state();
+    let texts = state.room_texts_by(account.username, &account.jid);
+    for text in texts.filter(|text| {
+        text.message
+            .is_none_or(|id| !state.messages.has_expired(id))
+    }) {
         let name = match text.location {
             MessageLocation::Subject(..) => "room-subject",
             _ => "room-message",

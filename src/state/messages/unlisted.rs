@@ -40,6 +40,11 @@ impl Messages {
         all.start.max(self.unlisted.header.before)..all.end
     }
 
+    /// Whether the retention of a message has ended. Imported ones that expire out of order are erased.
+    pub fn has_expired(&self, message: u64) -> bool {
+        message < self.retained().start || self.erased.contains(message)
+    }
+
     pub fn unlisted(&self) -> &Erased {
         &self.unlisted.messages
     }

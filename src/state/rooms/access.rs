@@ -1,14 +1,23 @@
-//! Who has access to a room without presenting its password, through XMPP or the API.
+//! Who has access to a room without presenting its password, through XMPP or the API, and which history they get.
 
 use hearth_base::jid::BareJid;
 
-use super::Room;
 use super::occupants::{affiliation_of, entry_role};
+use super::{GroupchatMessage, Room};
 use crate::affiliations::Affiliation;
-use crate::messages::RoomPost;
+use crate::messages::{Messages, RoomPost};
 use crate::{Context, ReadSet, Refusal};
 
 impl Room {
+    /// The discussion history without the messages whose retention has ended, oldest first.
+    pub fn retained_history<'a>(
+        &'a self,
+        messages: &'a Messages,
+    ) -> impl DoubleEndedIterator<Item = &'a GroupchatMessage> {
+        let all = self.history.iter().map(|message| &**message);
+        all.filter(|message| !messages.has_expired(message.id))
+    }
+
     /// Admits occupants, affiliated users, and to an open room everybody who is not banned.
     ///
     /// # Errors

@@ -423,7 +423,7 @@ impl Rooms {
         }
         self.push_item(at, own, Item::List(self.presences(at, own, is_renamed)));
 
-        let message_ids = requested_history(at.room, history);
+        let message_ids = requested_history(at, history);
         if !message_ids.is_empty() {
             self.push_item(at, own, Item::History(message_ids));
         }
@@ -468,8 +468,8 @@ impl Rooms {
 }
 
 /// The numbers of the newest messages that a joining client has asked for, oldest first.
-fn requested_history(room: &Room, request: HistoryRequest) -> Vec<u64> {
-    let newest_first = room.history.iter().rev();
+fn requested_history(at: &RoomEventContext, request: HistoryRequest) -> Vec<u64> {
+    let newest_first = at.room.retained_history(&at.state.messages).rev();
     let mut message_ids: Vec<u64> = newest_first
         .filter(|message| message.at >= request.since)
         .take(request.max_messages as usize)

@@ -46,14 +46,13 @@ pub(super) fn tab(target: &Target, room: &Room) -> Markup {
     // The notice of a removal comes from the server itself.
     let server = BareJid::new(None, target.call.service().domain());
     let (notices, messages): (Vec<_>, Vec<_>) = room
-        .history
-        .iter()
+        .retained_history(&target.call.state.messages)
         .rev()
         .partition(|message| message.from.bare == server);
 
     html! {
         @if !notices.is_empty() { p.quiet { "Not listed: " (count(notices.len(), "notice", "notices")) " of a removal. Older messages are in the archive." } }
-        @if room.history.is_empty() { p.empty { "No messages yet." } } @else if !messages.is_empty() {
+        @if notices.is_empty() && messages.is_empty() { p.empty { "No messages yet." } } @else if !messages.is_empty() {
             div.scroll { table {
                 thead { tr { th { "Time" } th { "Nickname" } th { "Message" } @if has_actions { th { span.unseen { "Actions" } } } } }
                 tbody { @for message in messages { tr {
