@@ -172,6 +172,12 @@ impl Collection for Vcards {
                 output.events.push(Event::AvatarChanged(user));
                 output
             }
+            Effect::RestrictedProfileDeleted(user) => Output {
+                note: self
+                    .get(&user)
+                    .map(|_| "also deleted the vCard that it restricted".into()),
+                ..self.remove(user)
+            },
             Effect::VcardSynced { user, vcard } => self.put(user, &vcard, true),
             _ => Output::default(),
         }

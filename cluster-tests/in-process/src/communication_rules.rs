@@ -182,7 +182,6 @@ fn a_rule_can_name_a_room_or_a_component() {
     ann.message(&room, &body("psst"));
     ann.message(&format!("bot@{}", bridge.domain), &body("psst"));
     assert_eq!(errors(&ann), ["not-allowed"; 2]);
-    ann.leave(&room, "Ann");
     ann.send(&format!("<presence to='{room}/Ann'/>"));
     assert_eq!(errors(&ann), ["not-allowed"]);
     bridge.message(&ann.jid, &body("psst"));

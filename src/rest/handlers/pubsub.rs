@@ -128,7 +128,7 @@ async fn item(
 
 /// Remove a node with all its items.
 ///
-/// Subscribers are notified.
+/// Subscribers are notified. If a user has restricted the node `urn:xmpp:vcard4`, their vCard is deleted with it.
 ///
 /// # Errors
 /// - `PubSubNodeNotFound`

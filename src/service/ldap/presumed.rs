@@ -5,9 +5,9 @@ use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
 use hearth_base::jid::BareJid;
-use hearth_state::Command;
 use hearth_state::communication_rules::{Action, Command as Rules, Party};
 use hearth_state::groups::{PresumedGroup, SyncedGroup};
+use hearth_state::{Command, State};
 
 use super::groups::MAX_MEMBERS_PER_COMMAND;
 use super::sync::SyncRun;
@@ -25,6 +25,14 @@ impl SyncRun<'_> {
     fn was_read(&self, user: &BareJid) -> bool {
         let name = user.local_user(self.manager.backend.domain());
         name.is_some_and(|name| self.names.contains(&name))
+    }
+
+    /// Whether the user is in the directory, as far as the state knows, and this sync has not found them.
+    fn was_missed(&self, state: &State, user: &BareJid) -> bool {
+        let name = user.local_user(self.manager.backend.domain());
+        let account = name.and_then(|name| state.users.get(&name));
+        let entry = account.and_then(|account| account.entry.as_ref());
+        entry.is_some_and(|entry| entry.missing_since.is_none()) && !self.was_read(user)
     }
 
     /// Applies the restrictions of groups to their new members first, because the sync can be held or fail halfway.
@@ -88,7 +96,9 @@ impl SyncRun<'_> {
                 PresumedGroup::Any if !lacks_group => {
                     members.filter(|user| self.was_read(user)).collect()
                 }
-                PresumedGroup::Named(name) if synced.contains(name) => members.collect(),
+                PresumedGroup::Named(name) if synced.contains(name) => members
+                    .filter(|user| !self.was_missed(&state, user))
+                    .collect(),
                 _ => continue,
             };
             self.write_presumed(Rules::RemovePresumed, group, &users)

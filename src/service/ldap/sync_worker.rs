@@ -1,9 +1,11 @@
 //! Schedules the LDAP sync on the leader, and repeats a manual one that has failed or is held.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use hearth_base::clock::Timestamp;
+use hearth_base::jid::BareJid;
 use hearth_base::telemetry::health::Check;
 use hearth_base::telemetry::metrics::DirectorySyncResult;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
@@ -26,7 +28,7 @@ pub(crate) fn start_sync(manager: &Arc<LdapManager>) {
         manager: Arc::clone(manager),
         settings: None,
         due: Instant::now(),
-        ungrouped: 0,
+        ungrouped: BTreeSet::new(),
     };
     let worker = Worker::leader_only(SYNC_WORKER)
         .checks(&[Check::LdapSync])
@@ -56,8 +58,8 @@ struct LdapSync {
     /// The fingerprint of the settings at the last poll.
     settings: Option<[u8; 32]>,
     due: Instant,
-    /// How many users had unknown groups at the last poll.
-    ungrouped: usize,
+    /// The users who had unknown groups at the last poll.
+    ungrouped: BTreeSet<BareJid>,
 }
 
 impl Task for LdapSync {
@@ -78,14 +80,16 @@ impl Task for LdapSync {
             (self.settings, self.due) = (settings, Instant::now());
             return Ok(Next::Skipped);
         }
-        // A first login leaves its user under the deny rules of all groups until the next sync.
+        // A first login leaves its user under the deny rules and bans of all groups until the next sync.
         let ungrouped = ungrouped_users(&state);
-        let has_new_users = std::mem::replace(&mut self.ungrouped, ungrouped) < ungrouped;
+        let has_new_users = !ungrouped.is_subset(&self.ungrouped);
+        self.ungrouped = ungrouped;
         if Instant::now() < self.due && !has_new_users {
             return Ok(Next::Skipped);
         }
         let result = self.manager.sync(None, false).await;
-        self.ungrouped = ungrouped.min(ungrouped_users(&self.manager.backend.local()));
+        let remaining = ungrouped_users(&self.manager.backend.local());
+        self.ungrouped.retain(|user| remaining.contains(user));
         self.due = Instant::now() + RETRY_INTERVAL;
         match result {
             Ok(summary) if summary.held.is_empty() => {
@@ -110,9 +114,23 @@ impl Task for LdapSync {
     }
 }
 
-fn ungrouped_users(state: &State) -> usize {
-    let presumed = state.communication_rules.presumed();
-    presumed.of(&PresumedGroup::Any).count()
+/// The users who are under deny rules or bans until a sync has stored their groups.
+fn ungrouped_users(state: &State) -> BTreeSet<BareJid> {
+    let is_in_directory = |group: &&PresumedGroup| match group {
+        PresumedGroup::Named(name) => {
+            let stored = state.groups.get(name);
+            stored.is_some_and(|stored| stored.entry.is_some() && !stored.is_missing())
+        }
+        _ => false,
+    };
+
+    let rooms = state.rooms.presumed();
+    let banned = rooms
+        .groups()
+        .filter(is_in_directory)
+        .flat_map(|group| rooms.of(group));
+    let denied = state.communication_rules.presumed().of(&PresumedGroup::Any);
+    denied.chain(banned).cloned().collect()
 }
 
 fn sync_interval(state: &State) -> Duration {

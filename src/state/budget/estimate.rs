@@ -82,12 +82,8 @@ fn amplification(command: &Command, size: usize, domain: &Domain, state: &State)
         ) => Cost::work(5 * new.len()),
         Command::Properties(properties::Command::Edit(edits)) => Cost::work(5 * edits.len()),
         Command::Properties(properties::Command::Patch(values)) => Cost::work(5 * values.len()),
-        Command::CommunicationRules(communication_rules::Command::Patch(edits)) => Cost::work(5 * edits.len()),
         Command::SharedBookmarks(crate::shared_bookmarks::Command::Patch(_)) => Cost::bulk(size),
-        Command::CommunicationRules(
-            communication_rules::Command::AddPresumed((_, users))
-            | communication_rules::Command::RemovePresumed((_, users)),
-        ) => Cost::work(users.len()),
+        Command::CommunicationRules(command) => rules(command, domain, state),
         Command::Audit(audit::Command::ExtendReceipt(digests)) => Cost::work(digests.len()),
         Command::KnownNetworks(crate::known_networks::Command::Record(batch)) => Cost::work(5 * batch.logins.len()),
         // These change one record, or a list that has a small fixed limit.
@@ -101,7 +97,6 @@ fn amplification(command: &Command, size: usize, domain: &Domain, state: &State)
         | Command::Keys(_)
         | Command::Identities(_)
         | Command::Certificates(_)
-        | Command::CommunicationRules(_)
         | Command::SharedBookmarks(_)
         | Command::Changes(_)
         | Command::Webhooks(_)
@@ -114,6 +109,15 @@ fn amplification(command: &Command, size: usize, domain: &Domain, state: &State)
         | Command::Nodes(_)
         | Command::Cleanups(_)
         | Command::Jobs(_) => Cost::default(),
+    }
+}
+
+fn rules(command: &communication_rules::Command, domain: &Domain, state: &State) -> Cost {
+    use communication_rules::Command::*;
+    match command {
+        AddPresumed((_, users)) | RemovePresumed((_, users)) => Cost::work(users.len()),
+        Patch(edits) => Cost::work(5 * edits.len()) + rooms::denials(command, domain, state),
+        Add(_) | Update(_) | Delete(_) | Replace(_) => rooms::denials(command, domain, state),
     }
 }
 

@@ -3,19 +3,22 @@
 
 use std::collections::BTreeMap;
 
-use hearth_base::jid::{BareJid, Resource};
+use hearth_base::clock::Timestamp;
+use hearth_base::formats::NEWEST;
+use hearth_base::jid::{BareJid, Domain, Resource};
 
 use super::Cost;
 use super::messages::{from_server, sessions_of};
 use super::pubsub;
 use super::sizes::{ENVELOPE_BYTES, text_len};
-use crate::State;
 use crate::affiliations::{Affiliate, Affiliation};
+use crate::communication_rules::{self, AffectedOccupants, OccupantCheck};
 use crate::pubsub::Host;
 use crate::rooms::{
     Address, Change, Command, Definition, Grant, MAX_AFFILIATION_NOTICES, ModerationAction,
     PRESENCE_MAX, Patch, Role, Room, Settings, UserOrGroup,
 };
+use crate::{Context, State};
 
 /// Granting or revoking one affiliation, in microseconds.
 const PER_AFFILIATION: usize = 4;
@@ -85,6 +88,57 @@ pub(super) fn cost(command: &Command, size: usize, state: &State) -> Cost {
         | Command::Expire(_)
         | Command::ExpireLostOccupants(_) => Cost::default(),
     }
+}
+
+/// Finding and removing the occupants whom the rules deny their rooms after this command.
+pub(super) fn denials(
+    command: &communication_rules::Command,
+    domain: &Domain,
+    state: &State,
+) -> Cost {
+    let cx = Context {
+        index: state.index,
+        at: Timestamp(0),
+        domain: domain.clone(),
+        format: NEWEST,
+        id_offset: 0,
+    };
+    let mut rules = state.communication_rules.clone();
+    if !state.rules().removes_denied_occupants() || rules.apply(&cx, command.clone()).is_err() {
+        return Cost::default();
+    }
+
+    let search = state.rooms.len() / 10 + state.rooms.occupied() * (1 + rules.list().len() / 50);
+    let check = OccupantCheck {
+        rules,
+        groups: state.groups.clone(),
+        affected: AffectedOccupants::All,
+    };
+    let removal = |(address, serials): &(Address, Vec<u64>)| {
+        let target = Target::find(address, state)?;
+        let staying = target.occupants().saturating_sub(serials.len());
+        Some(target.commit() + target.announce_to(staying + 1, serials.len(), 0))
+    };
+
+    let denied = check.denied(&state.rooms, domain);
+    Cost::work(search) + denied.iter().filter_map(removal).sum()
+}
+
+/// Presuming that new directory users are in the groups that rooms ban.
+pub(super) fn presumptions(new_users: usize, state: &State) -> Cost {
+    if new_users == 0 || !state.rules().bans_ungrouped_users() {
+        return Cost::default();
+    }
+
+    let of_group = |name: &str| {
+        let group = Affiliate::Group(name.to_owned());
+        let banning = state.rooms.banning(&group);
+        let commits = banning.filter_map(|address| Some(Target::find(address, state)?.commit()));
+        commits
+            .reduce(|sum, one| sum + one)
+            .map_or(Cost::work(1), |sum| sum + Cost::work(new_users))
+    };
+    state.groups.in_directory().map(|name| of_group(name)).sum()
 }
 
 fn define(definition: &Definition, state: &State) -> Cost {

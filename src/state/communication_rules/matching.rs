@@ -65,6 +65,28 @@ impl CommunicationRules {
         })
     }
 
+    /// Tests whether the rules deny a user this room, as [`Self::first_match`] decides it. `None` if they deny it to nobody.
+    pub(super) fn room_denial<'a>(
+        &'a self,
+        groups: &'a Groups,
+        own: &'a Domain,
+        room: &'a BareJid,
+    ) -> Option<impl Fn(&BareJid) -> bool + use<'a>> {
+        let target = Target::Room(room);
+        let is_recipient = target.matcher(groups, &self.presumed, own);
+        let all = self.list.iter().map(|(_, rule)| &**rule);
+        let rules: Vec<&Rule> = all
+            .filter(|rule| rule.is_enabled && is_recipient(rule))
+            .collect();
+
+        let has_denial = rules.iter().any(|rule| rule.action == Action::Deny);
+        has_denial.then_some(move |user: &BareJid| {
+            let is_sender = matcher(groups, &self.presumed, own, user);
+            let first = rules.iter().find(|rule| is_sender(&rule.from, rule.action));
+            !target.is_exempt(own, user) && first.is_some_and(|rule| rule.action == Action::Deny)
+        })
+    }
+
     /// Selects the rules that apply to one sender.
     pub fn of_sender<'a>(
         &'a self,
@@ -242,7 +264,7 @@ impl ReadSet {
         }
     }
 
-    fn rules_and_groups(&self) -> Option<(&CommunicationRules, &Groups)> {
+    pub(super) fn rules_and_groups(&self) -> Option<(&CommunicationRules, &Groups)> {
         if let LookupResult::CommunicationRules(Some(rules)) = self.get(&Lookup::CommunicationRules)
             && let LookupResult::AllGroups(groups) = self.get(&Lookup::AllGroups)
         {

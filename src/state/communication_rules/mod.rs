@@ -5,6 +5,7 @@
 #[cfg(any(test, feature = "testing"))]
 pub mod arbitrary;
 mod matching;
+mod occupants;
 mod presumed;
 #[cfg(test)]
 mod tests;
@@ -17,6 +18,8 @@ use hearth_base::jid::{BareJid, Domain};
 use serde::{Deserialize, Serialize};
 
 pub use self::matching::{SenderRules, Target};
+pub(crate) use self::occupants::AffectedOccupants;
+pub use self::occupants::OccupantCheck;
 use crate::encoding::{self, DecodeError};
 use crate::groups::{PresumedGroup, PresumedMembers};
 use crate::undeletions::{self, Tombstone};
@@ -142,7 +145,7 @@ impl Party {
     }
 }
 
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CommunicationRules {
     /// Ids are never reused.
     last_id: u64,
@@ -214,6 +217,42 @@ impl CommunicationRules {
         }
 
         *self = rules;
+        Ok(output)
+    }
+
+    /// Executes a command whose accounts and groups exist.
+    pub(crate) fn apply(&mut self, cx: &Context, command: Command) -> Result<Output, Refusal> {
+        let too_many = || Refusal::TooMany(Exceeded::CommunicationRules);
+        let mut output = Output::default();
+        match command {
+            Command::Add(_) if self.list.len() >= MAX_RULES => return Err(too_many()),
+            Command::Add((rule, index)) => {
+                self.add(rule, index);
+                output.reply = Some(Reply::Number(self.last_id));
+                output.note = Some(format!("id = {}", self.last_id));
+            }
+            Command::Update((id, changes)) => {
+                self.update(id, *changes)?;
+                output
+                    .effects
+                    .extend(undeletions::Change::RuleEdited(id).into_effect(cx));
+            }
+            Command::Delete(id) => drop(self.remove(id)?),
+            Command::Replace(rules) if rules.len() > MAX_RULES => return Err(too_many()),
+            Command::Replace(rules) if self.list.iter().map(|(_, rule)| rule).eq(&rules) => {}
+            Command::Replace(rules) => {
+                self.list = Arc::default();
+                rules.into_iter().for_each(|rule| self.add(rule, None));
+            }
+            Command::Patch(edits) => output = self.patch(cx, edits)?,
+            Command::AddPresumed((group, users)) => output
+                .effects
+                .push(Effect::MembershipsUnknown(group, users)),
+            Command::RemovePresumed((group, users)) => {
+                output.effects.push(Effect::MembershipsKnown(group, users))
+            }
+        }
+        self.prune_presumed();
         Ok(output)
     }
 
@@ -311,37 +350,11 @@ impl Collection for CommunicationRules {
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         reads.require_existing(Self::lookups(cx, &command))?;
-        let too_many = || Refusal::TooMany(Exceeded::CommunicationRules);
-        let mut output = Output::default();
-        match command {
-            Command::Add(_) if self.list.len() >= MAX_RULES => return Err(too_many()),
-            Command::Add((rule, index)) => {
-                self.add(rule, index);
-                output.reply = Some(Reply::Number(self.last_id));
-                output.note = Some(format!("id = {}", self.last_id));
-            }
-            Command::Update((id, changes)) => {
-                self.update(id, *changes)?;
-                output
-                    .effects
-                    .extend(undeletions::Change::RuleEdited(id).into_effect(cx));
-            }
-            Command::Delete(id) => drop(self.remove(id)?),
-            Command::Replace(rules) if rules.len() > MAX_RULES => return Err(too_many()),
-            Command::Replace(rules) if self.list.iter().map(|(_, rule)| rule).eq(&rules) => {}
-            Command::Replace(rules) => {
-                self.list = Arc::default();
-                rules.into_iter().for_each(|rule| self.add(rule, None));
-            }
-            Command::Patch(edits) => output = self.patch(cx, edits)?,
-            Command::AddPresumed((group, users)) => output
-                .effects
-                .push(Effect::MembershipsUnknown(group, users)),
-            Command::RemovePresumed((group, users)) => {
-                output.effects.push(Effect::MembershipsKnown(group, users))
-            }
+
+        let mut output = self.apply(cx, command)?;
+        if cx.rules().removes_denied_occupants() {
+            output.effects.push(Effect::CommunicationRulesChanged);
         }
-        self.prune_presumed();
         Ok(output)
     }
 

@@ -72,6 +72,24 @@ pub struct SyncedGroup {
 }
 
 impl Groups {
+    /// The names of the groups that the directory had at the last sync.
+    pub fn in_directory(&self) -> impl Iterator<Item = &Arc<str>> {
+        let synced = self
+            .iter()
+            .filter(|(_, group)| group.entry.is_some() && !group.is_missing());
+        synced.map(|(name, _)| name)
+    }
+
+    /// Tells the rooms, which do not know where a group comes from, which groups new directory users may be in.
+    pub(super) fn report_ungrouped(&self, cx: &Context, users: Vec<BareJid>) -> Output {
+        if !cx.rules().bans_ungrouped_users() {
+            return Output::default();
+        }
+
+        let groups = self.in_directory().cloned().collect();
+        Output::with_effect(Effect::UsersUngrouped { users, groups })
+    }
+
     /// Skips names that belong to a local group or to a different entry.
     pub(super) fn sync(&mut self, synced: Vec<SyncedGroup>) -> Output {
         let mut output = Output::default();

@@ -353,6 +353,9 @@ impl Collection for Groups {
             Effect::Undeleted(new) => self.undelete(cx, &new),
             Effect::UserDeleted(name) => self.remove_user(cx, &jid(name)),
             Effect::UserRenamed { from, to } => self.rename_user(&jid(from), &jid(to)),
+            Effect::MembershipsUnknown(PresumedGroup::Any, users) => {
+                self.report_ungrouped(cx, users)
+            }
             Effect::UsersCreated(users) => self.rosters_after_creation(users, &cx.domain),
             Effect::FullNamesChanged(users) => self.rosters_listing(&users, &cx.domain),
             _ => Output::default(),

@@ -37,7 +37,7 @@ impl PubSub {
             Command::Publish(new) => self.publish(cx, new),
             Command::Retract(items) => self.retract(cx, items),
             Command::Purge(order) => self.purge(cx, order),
-            Command::Delete(order) => self.delete(cx, order),
+            Command::Delete(order) => self.delete_with_profile(cx, order, reads),
             Command::Configure(new) => self.configure(cx, new),
             Command::Subscribe(request) => self.subscribe(cx, request),
             Command::Unsubscribe(request) => self.unsubscribe(request),
@@ -77,7 +77,10 @@ impl Collection for PubSub {
         }
         let user = command.by().and_then(|by| by.user.local_user(&cx.domain));
         let user = user.map(Lookup::User).into_iter();
-        user.chain(command.quota_question(cx)).collect()
+        let profile = super::profile::lookups(cx, command);
+        user.chain(command.quota_question(cx))
+            .chain(profile)
+            .collect()
     }
 
     fn execute(

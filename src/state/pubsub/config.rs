@@ -11,6 +11,9 @@ pub const BOOKMARKS: &str = "urn:xmpp:bookmarks:1";
 pub const AVATAR_DATA: &str = "urn:xmpp:avatar:data";
 pub const AVATAR_METADATA: &str = "urn:xmpp:avatar:metadata";
 
+/// The profile of a user (XEP-0292). Its access model also applies to the user's vcard-temp.
+pub const PROFILE: &str = "urn:xmpp:vcard4";
+
 /// The vCard of a chat room (XEP-0486).
 pub const ROOM_VCARD: &str = "vcard-temp";
 

@@ -16,6 +16,7 @@ mod error;
 mod events;
 mod metering;
 mod node;
+mod profile;
 mod publish;
 mod restore;
 mod revision;

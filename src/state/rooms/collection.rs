@@ -144,6 +144,8 @@ impl Rooms {
                 joined,
                 left,
             } => self.update_group_membership(&group, &joined, &left),
+            Effect::OccupantCheckDue(check) => self.remove_denied(cx, &check),
+            Effect::UsersUngrouped { users, groups } => self.presume_members(&users, groups),
             Effect::RoomsInherited { rooms, owner } => {
                 self.assign_owner(rooms, &Affiliate::User(owner))
             }
@@ -245,11 +247,17 @@ impl Collection for Rooms {
                 }
                 lookups
             }
-            Command::Enter { address, entrant } => vec![
-                service(address),
-                Lookup::GroupsOf(entrant.session.bare.clone()),
-                Lookup::Session(entrant.session.clone()),
-            ],
+            Command::Enter { address, entrant } => {
+                let mut lookups = vec![
+                    service(address),
+                    Lookup::GroupsOf(entrant.session.bare.clone()),
+                    Lookup::Session(entrant.session.clone()),
+                ];
+                if cx.rules().removes_denied_occupants() {
+                    lookups.push(Lookup::CommunicationRules);
+                }
+                lookups
+            }
             Command::Register(Registration { address, user, .. }) => {
                 vec![service(address), Lookup::GroupsOf(user.clone())]
             }

@@ -4,6 +4,9 @@
 //! and a later group of that name does not inherit it.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use hearth_base::jid::BareJid;
 
 use super::{Address, Cause, Room, Rooms};
 use crate::affiliations::{Affiliate, Affiliation, Affiliations};
@@ -56,6 +59,21 @@ impl Rooms {
         });
 
         room.affiliations.presumed_outcasts = banned.collect();
+    }
+
+    /// Applies the bans of these groups to users who may turn out to be their members.
+    pub(super) fn presume_members(&mut self, users: &[BareJid], groups: Vec<Arc<str>>) -> Output {
+        let groups = groups.into_iter().map(PresumedGroup::Named);
+        let banned = Vec::from_iter(groups.filter(|group| self.restricts(group)));
+        if banned.is_empty() {
+            return Output::default();
+        }
+
+        let before = self.presumed.clone();
+        for group in banned {
+            self.presumed.add(group, users.iter().cloned());
+        }
+        self.reapply_bans(&before)
     }
 
     /// Drops the groups that no room bans any longer.

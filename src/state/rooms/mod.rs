@@ -10,6 +10,7 @@ pub mod arbitrary;
 mod collection;
 mod decline;
 mod definition;
+mod denial;
 mod entity;
 mod erasure;
 mod event;

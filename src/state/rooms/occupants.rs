@@ -13,6 +13,7 @@ use super::room::{Address, GroupchatMessage, Occupant, Room, Subject};
 use super::settings::{Password, Role, Settings};
 use super::{ROOMS_MAX, Rooms, is_remote_sender};
 use crate::affiliations::{Affiliate, Affiliation};
+use crate::communication_rules::Target;
 use crate::sessions::{EndReason, Session};
 use crate::{Context, Exceeded, Output, ReadSet, Refusal};
 
@@ -157,6 +158,9 @@ impl Rooms {
         }
         if request.is_update && !self.is_inside(address, request.serial) {
             return Err(Refusal::NotAnOccupant);
+        }
+        if cx.rules().removes_denied_occupants() {
+            reads.check_communication(cx, &request.session.bare, Target::Room(&address.jid()))?;
         }
         let (create, history) = (request.create.take(), request.history);
         let is_update = request.is_update;

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_state::State;
-use hearth_state::pubsub::config::BOOKMARKS;
+use hearth_state::pubsub::config::{BOOKMARKS, PROFILE};
 use hearth_state::pubsub::{AccessModel, Address, Config, Host, Item, Node, Setting};
 use hearth_xml::{Element, ns};
 pub(crate) use legacy_formats::start_migration;
@@ -27,7 +27,7 @@ use crate::pubsub::Published;
 use crate::pubsub::access::admit;
 
 /// The PEP node.
-pub const NODE: &str = "urn:xmpp:vcard4";
+pub const NODE: &str = PROFILE;
 /// The id of the item if no client has chosen one.
 pub const ITEM_ID: &str = "current";
 /// Like vcard-temp, the node is public until its owner restricts it.

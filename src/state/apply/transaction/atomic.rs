@@ -44,6 +44,7 @@ impl Transaction {
         if let Err(refusal) = run.apply(change, state) {
             self.applied = Applied::from(Ok(Reply::Done));
             self.appends.discard();
+            self.occupant_check = None;
             self.set_outcome(Err(refusal));
             return BTreeSet::new();
         }
@@ -115,7 +116,7 @@ impl Run<'_> {
             precondition,
             &transaction.cx,
         );
-        lookups.extend(Credential::lookup(&transaction.authority));
+        lookups.extend_from_slice(Credential::lookups(&transaction.authority));
         let reads = transaction.read(before, lookups);
 
         transaction.check_allowed(&request.command, precondition, &reads)
@@ -141,16 +142,19 @@ impl Run<'_> {
         };
 
         self.transaction.appends.audit = audit;
-        self.transaction.defers_admin_changes = true;
+        self.transaction.defers_reconciliation = true;
         self.perform(step);
         self.finish_steps();
-        self.transaction.defers_admin_changes = false;
+        self.transaction.defers_reconciliation = false;
 
         std::mem::replace(&mut self.transaction.applied.outcome, Ok(Reply::Done)).map(drop)
     }
 
     /// Applies the final affiliations to the occupants, and the final list of administrators to their logins and keys.
     fn reconcile(&mut self, before: &State) {
+        // Those whom a communication rule denies their room leave first, so they hear of no other change to it.
+        self.finish_steps();
+
         let output = self.state.rooms.reconcile_occupants();
         self.transaction.collect(output);
 

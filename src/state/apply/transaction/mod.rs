@@ -4,7 +4,8 @@
 //! 2. The command's lookups are resolved by other collections.
 //! 3. The caller's permissions and the precondition are checked.
 //! 4. The command is executed.
-//! 5. Other collections react to its effects, and the messages that they offer are delivered.
+//! 5. Other collections react to its effects, [`occupants`] who are denied their rooms leave, and the messages that
+//!    collections offer are delivered.
 //! 6. The audit entry's subjects are looked up. The audit log and the change feed get their entries, and the outcome is
 //!    remembered.
 //!
@@ -16,12 +17,14 @@
 //! as an [`Executed`], which holds the last appends to the audit log and the feed.
 
 mod atomic;
+mod occupants;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 
 use hearth_base::formats;
 
+use self::occupants::PendingCheck;
 use super::appends::Appends;
 use super::offers::Offers;
 use super::{ldap_ownership, quotes};
@@ -128,9 +131,13 @@ pub struct Transaction {
     table_bytes: usize,
     /// Whether a deleted account has data left, which the next line of a job must not see.
     has_pending_cleanup: bool,
-    /// Within an atomic change, [`Effect::AdminsChanged`] is only noted in `has_admin_changes`.
-    defers_admin_changes: bool,
+    /// Within an atomic change, [`Effect::AdminsChanged`] is only noted in `has_admin_changes`, and the
+    /// `occupant_check` waits.
+    defers_reconciliation: bool,
     has_admin_changes: bool,
+    /// The rules before and after, if the entry raises the format.
+    raise: Option<(crate::FormatRules, crate::FormatRules)>,
+    occupant_check: Option<PendingCheck>,
     applied: Applied,
 }
 
@@ -181,7 +188,9 @@ impl Transaction {
         let mut lookups = Vec::new();
         if is_new {
             lookups = required_lookups(&command, &authority, precondition.as_deref(), &cx);
-            lookups.extend(Credential::lookup(&authority).filter(|_| credential.is_some()));
+            if credential.is_some() {
+                lookups.extend_from_slice(Credential::lookups(&authority));
+            }
         }
 
         Self {
@@ -201,8 +210,10 @@ impl Transaction {
             outputs: 0,
             table_bytes: 0,
             has_pending_cleanup: false,
-            defers_admin_changes: false,
+            defers_reconciliation: false,
             has_admin_changes: false,
+            raise: None,
+            occupant_check: None,
             applied: earlier_outcome.unwrap_or(Ok(Reply::Done)).into(),
         }
     }
@@ -219,6 +230,7 @@ impl Transaction {
                 .resolve_lookups()
                 .or_else(|| self.execute())
                 .or_else(|| self.follow())
+                .or_else(|| self.check_occupants())
                 .or_else(|| self.deliver_offers())
                 .or_else(|| self.identify_subjects())
                 .or_else(|| self.append_before_line());
@@ -456,12 +468,14 @@ impl Transaction {
 
     /// Queues an effect for each collection that reacts to it, or an offered message for delivery.
     fn queue_effect(&mut self, effect: Effect) {
+        self.note_affected_occupants(&effect);
+
         match &effect {
             Effect::MessageOffered(message) if self.cx.rules().has_one_delivery_path() => {
                 self.offers.push(Arc::clone(message));
                 return;
             }
-            Effect::AdminsChanged { .. } if self.defers_admin_changes => {
+            Effect::AdminsChanged { .. } if self.defers_reconciliation => {
                 self.has_admin_changes = true;
                 return;
             }
@@ -474,6 +488,7 @@ impl Transaction {
             Effect::Rewound(rewind) => {
                 self.cx.id_offset = rewind.first_id.saturating_sub(self.cx.index);
             }
+            Effect::FormatRaised { from, to } => self.raise = Some((*from, *to)),
             Effect::CleanupPending(_) => self.has_pending_cleanup = true,
             _ => {}
         }
@@ -486,6 +501,9 @@ impl Transaction {
     /// Ends the transaction and remembers its outcome for retries.
     pub fn finish(self, requests: &mut Requests) -> Executed {
         requests.id_offset = self.cx.id_offset;
+        if let Some((from, to)) = self.raise {
+            requests.migrate(from, to);
+        }
         if let Some(id) = self.id {
             let outcome = self.applied.outcome.clone();
             requests.remember(self.cx.index, id, self.fingerprint, outcome);

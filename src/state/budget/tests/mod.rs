@@ -381,3 +381,45 @@ fn begin_job() -> Command {
         stops_at_failure: false,
     }))
 }
+
+#[test]
+fn a_deny_rule_costs_the_removals_that_it_causes_and_refuses_a_join_that_was_proposed_earlier() {
+    use crate::communication_rules::{Action, Command as Rules, Party, Rule};
+
+    let deny = |from| {
+        let rule = Rule {
+            action: Action::Deny,
+            from,
+            to: Party::User(room("big").jid()),
+            is_enabled: true,
+            description: String::new(),
+        };
+        Command::from(Rules::Add((Arc::new(rule), None)))
+    };
+    let mut large = LargeState::new();
+    let (nobody, one) = (deny(Party::Guests), deny(Party::User(user(0))));
+    assert_eq!(large.cost(&nobody).sent_bytes, 0);
+    assert!(large.cost(&one).sent_bytes > ONLINE);
+    assert!(
+        Budget::ADMINISTRATIVE
+            .check(large.cost(&deny(Party::Anyone)))
+            .is_ok()
+    );
+
+    assert_eq!(large.world.apply(one).events.len(), 1);
+    let entrant = rooms::JoinRequest {
+        session: client(0),
+        serial: large.serial,
+        nick: nick(0),
+        presence: "".into(),
+        password: None,
+        create: None,
+        history: rooms::HistoryRequest::default(),
+        is_update: false,
+    };
+    let address = room("big");
+    let joined = large
+        .world
+        .apply(rooms::Command::Enter { address, entrant });
+    assert_eq!(joined.outcome, Err(Refusal::DeniedByRule));
+}
