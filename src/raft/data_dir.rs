@@ -14,6 +14,7 @@
 //! transfer    how far the tables of an incoming snapshot have arrived
 //! unrepaired  the damaged records that a start checks again
 //! accepted-losses  what `hearth recover` has accepted, until it is in the log
+//! external-key  the key from which a standalone node derives credentials
 //! hearth.sock the CLI's socket to the running node
 //! set-aside-* damaged data that a repair has replaced
 //! ```

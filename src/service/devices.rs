@@ -1,8 +1,8 @@
 //! User devices and their FAST tokens (XEP-0484), with which clients log in without a password:
 //! issuing and revocation.
 //!
-//! Only the cluster can compute a token's secret. It is derived from the cluster key, the user, the
-//! device, and the token number in the state.
+//! Only the cluster can compute a token's secret. It is derived from an external key, which no backup
+//! has, and from the user, the device and the token number in the state.
 
 use std::sync::Arc;
 
@@ -22,7 +22,7 @@ use uuid::Uuid;
 use crate::Backend;
 use crate::backend::Request;
 use crate::properties::TOKEN_DAYS;
-use crate::{AuditText, Caller, ServiceError};
+use crate::{AuditText, Caller, Operator, ServiceError};
 
 /// A login that only resumes the known session of a device is recorded at most this often.
 const LAST_LOGIN_INTERVAL_MS: i64 = 60 * 60 * 1000;
@@ -50,7 +50,7 @@ impl DeviceManager {
             .map(|days| days * DAY_MS)
     }
 
-    /// The tokens of a device, possibly including expired ones.
+    /// The tokens of a device that this node can verify, possibly including expired ones.
     ///
     /// # Errors
     /// The cluster is unavailable.
@@ -62,8 +62,23 @@ impl DeviceManager {
         let state = self.backend.read().await?;
         let found = state.devices.get(username, device).into_iter();
         let tokens = found.flat_map(Device::tokens);
-        let known = |token: &Token| (*token, derive_secret(&state, username, device, token));
-        Ok(tokens.map(known).collect())
+        let known = |token: &Token| {
+            let key = self.key_of(&state, username, token)?;
+            Some((*token, derive_secret(key, username, device, token)))
+        };
+        Ok(tokens.filter_map(known).collect())
+    }
+
+    /// Whoever has a backup can compute the tokens that were issued before format 8. They last until their next use
+    /// replaces them, but do not log in to an account with administrative rights.
+    fn key_of<'a>(&'a self, state: &'a State, username: &str, token: &Token) -> Option<&'a str> {
+        if token.key.is_none() && state.rules().has_external_key() {
+            let name = Localpart::parse(username).ok()?;
+            if Operator::named(&name, state, self.backend.domain()).is_some() {
+                return None;
+            }
+        }
+        self.backend.external_keys.find(state, token.key)
     }
 
     /// Issues a token for a device that requests one, or whose token is due for rotation. If the
@@ -87,9 +102,12 @@ impl DeviceManager {
         let has_fixed_expiry = state.properties.has_directory()
             && entry.is_some_and(|entry| !entry.shows_password_changes());
 
+        let keys = &self.backend.external_keys;
+        let key = keys.current_id(&state);
         let rotation_age = DAY_MS.min(lifetime / 4);
         let is_due_for_rotation = |token: &&Token| {
-            !has_fixed_expiry && token.expires_at.0 - now.0 < lifetime - rotation_age
+            let is_old = token.expires_at.0 - now.0 < lifetime - rotation_age;
+            token.key != key || (is_old && !has_fixed_expiry)
         };
         let binding =
             wanted.or_else(|| used.filter(is_due_for_rotation).map(|token| token.binding))?;
@@ -104,8 +122,10 @@ impl DeviceManager {
             binding,
             expires_at,
             count: None,
+            key,
         };
-        Some((token, derive_secret(&state, username, device, &token)))
+        let secret = derive_secret(keys.signing_key(&state), username, device, &token);
+        Some((token, secret))
     }
 
     /// The device's last session, if it still exists.
@@ -167,13 +187,12 @@ impl DeviceManager {
     }
 }
 
-fn derive_secret(state: &State, username: &str, device: Uuid, token: &Token) -> Secret {
+fn derive_secret(key: &str, username: &str, device: Uuid, token: &Token) -> Secret {
     let number = token.number;
     let binding = binding_label(token.binding);
     let about = format!("token {number} {binding} of {device} {username}");
 
-    let key = state.properties.cluster_key().as_bytes();
-    let bytes = ScramHash::Sha256.hmac(key, about.as_bytes());
+    let bytes = ScramHash::Sha256.hmac(key.as_bytes(), about.as_bytes());
     Secret::new(BASE64URL_NOPAD.encode(&bytes))
 }
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use hearth_base::ids;
 use hearth_base::jid::BareJid;
+use hearth_base::secrets::SecretHash;
 use hearth_state::properties::{
     ARCHIVING_POLICY, Command as Change, MAX_KEY_CHARS, MAX_VALUE_CHARS, OIDC, RECORD_ALL,
     canonical_key,
@@ -112,20 +113,22 @@ impl PropertyManager {
             return Err(Invalid::ReadOnlyDomain(domain).into());
         }
         let text = AuditText::new(format!("deleted server property {key}"));
+
+        let mut refill = vec![(DOMAIN.key.into(), domain)];
+        if API_SECRET.key.starts_with(key) {
+            refill.push((API_SECRET.key.into(), self.stored_secret(String::new())?));
+        }
         let delete = Change::Delete {
             key: key.into(),
             lenient,
-            refill: vec![
-                (API_SECRET.key.into(), new_secret()?),
-                (DOMAIN.key.into(), domain),
-            ],
+            refill,
         };
         self.backend
             .execute(Request::audited(caller, text, Command::Properties(delete)))
             .await
     }
 
-    /// Validates a value for every entry point, and returns the value to store. A blank shared secret becomes a random one.
+    /// Validates a value for every entry point, and returns the value to store.
     pub(crate) fn validated_property(
         &self,
         key: &str,
@@ -156,10 +159,30 @@ impl PropertyManager {
             return Err(ServiceError::Temporary(reason));
         }
         validation::validate(key, &value, self.backend.domain())?;
-        if key == API_SECRET.key && value.trim().is_empty() {
-            return new_secret();
+        match canonical_key(key) == API_SECRET.key {
+            true => self.stored_secret(value),
+            false => Ok(value),
         }
-        Ok(value)
+    }
+
+    /// The value to store for a new shared secret. A blank one becomes a random one.
+    fn stored_secret(&self, secret: String) -> Result<String, ServiceError> {
+        if SecretHash::parse(secret.trim()).is_some() {
+            let key = API_SECRET.key;
+            let reason = format!("this is a stored hash of {key}; send the secret itself");
+            return Err(Invalid::Request(reason).into());
+        }
+        if secret.contains('\0') {
+            let reason = format!("{} cannot contain a null character", API_SECRET.key);
+            return Err(Invalid::Request(reason).into());
+        }
+
+        let secret = match secret.trim().is_empty() {
+            true => ids::random_secret().map_err(ServiceError::internal)?,
+            false => secret,
+        };
+        let state = self.backend.local();
+        Ok(state.properties.stored_form(API_SECRET.key, secret))
     }
 
     /// Setting the list of administrators for the first time is meant to add some, so the first
@@ -178,8 +201,4 @@ impl PropertyManager {
             None => value,
         }
     }
-}
-
-fn new_secret() -> Result<String, ServiceError> {
-    ids::random_secret().map_err(ServiceError::internal)
 }

@@ -324,6 +324,10 @@ impl Service {
         self.backend.tag_key()
     }
 
+    pub fn external_keys(&self) -> &crate::ExternalKeys {
+        &self.backend.external_keys
+    }
+
     pub fn config(&self) -> &Config {
         self.backend.config()
     }

@@ -9,10 +9,11 @@ use std::sync::Arc;
 use hearth_base::formats::Since;
 use imbl::{OrdMap, Vector};
 use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
 
 use super::apply::quotes;
 use super::encoding::{self, DecodeError};
-use super::{LogEntry, Outcome, Records, Refusal, Reply, RequestId};
+use super::{FormatRules, LogEntry, Outcome, Records, Refusal, Reply, RequestId};
 
 /// How many outcomes are kept for ids from the cluster.
 pub(crate) const MAX_INTERNAL_OUTCOMES: usize = 16_384;
@@ -112,7 +113,10 @@ impl Requests {
     /// The outcome of an earlier request with this id, or [`Refusal::RequestMismatch`] if that was
     /// a different request.
     pub fn recall(&self, id: RequestId, fingerprint: Fingerprint) -> Option<Outcome> {
-        let (known, outcome) = self.outcomes.get(&id)?;
+        let (known, outcome) = match fingerprint {
+            Some(_) => self.keyed_outcome(id)?,
+            None => self.outcomes.get(&id)?,
+        };
         Some(if *known == fingerprint {
             outcome.outcome()
         } else {
@@ -122,8 +126,31 @@ impl Requests {
 
     /// Whether a request with this id is known to have succeeded, whatever its fingerprint.
     pub fn has_succeeded(&self, id: RequestId) -> bool {
-        let known = self.outcomes.get(&id);
+        let known = self.keyed_outcome(id);
         known.is_some_and(|(_, outcome)| outcome.outcome().is_ok())
+    }
+
+    fn keyed_outcome(&self, id: RequestId) -> Option<&(Fingerprint, CompactOutcome)> {
+        let outcome = self.outcomes.get(&id);
+        outcome.or_else(|| self.outcomes.get(&hashed(id)))
+    }
+
+    /// Before format 8, API keys and login tokens are derived from the cluster key and the id of their request. So
+    /// later backups must not have those ids. Their hashes still identify a retry.
+    pub(crate) fn migrate(&mut self, from: FormatRules, to: FormatRules) {
+        if from.has_external_key() || !to.has_external_key() {
+            return;
+        }
+
+        for (index, id) in self.keyed.kept.iter_mut() {
+            let outcome = self.outcomes.remove(id);
+            *id = hashed(*id);
+
+            self.outcomes.extend(outcome.map(|outcome| (*id, outcome)));
+            if let Some((large, _)) = self.large.get_mut(index) {
+                *large = *id;
+            }
+        }
     }
 
     /// The outcome of an entry that must not be executed: it is a retry, or so late that it may be
@@ -225,11 +252,32 @@ impl Requests {
     }
 }
 
+fn hashed(id: RequestId) -> RequestId {
+    let digest = Sha256::digest(id.0.as_bytes());
+    RequestId(uuid::Uuid::from_bytes(std::array::from_fn(|at| digest[at])))
+}
+
 #[cfg(test)]
 mod tests {
     use uuid::Uuid;
 
     use super::*;
+
+    #[test]
+    fn a_retry_is_recognised_after_the_upgrade_has_removed_its_id() {
+        let id = RequestId(Uuid::from_u128(7));
+        let mut requests = Requests::default();
+        requests.remember(1, id, Some([1; 16]), Ok(Reply::Done));
+
+        requests.migrate(FormatRules::of(7), FormatRules::of(8));
+        assert!(!requests.outcomes.contains_key(&id));
+        assert_eq!(requests.keyed.kept, Vector::unit((1, hashed(id))));
+
+        assert!(requests.has_succeeded(id));
+        assert_eq!(requests.recall(id, Some([1; 16])), Some(Ok(Reply::Done)));
+        let other = requests.recall(id, Some([2; 16]));
+        assert_eq!(other, Some(Err(Refusal::RequestMismatch)));
+    }
 
     #[test]
     fn only_the_refusals_of_a_bulk_command_are_kept() {

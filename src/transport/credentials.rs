@@ -65,6 +65,7 @@ pub struct Credentials {
     roots: Arc<RootCertStore>,
     provider: Arc<CryptoProvider>,
     current: ArcSwap<CertifiedKey>,
+    external_keys: Vec<[u8; 32]>,
 }
 
 impl std::fmt::Debug for Credentials {
@@ -91,8 +92,13 @@ impl Credentials {
         secret: &Secret,
         other: Option<&Secret>,
     ) -> Result<Arc<Self>, CredentialsError> {
-        let key = authority_key(secret)?;
-        let other = other.map(authority_key).transpose()?;
+        let seed = authority_seed(secret)?;
+        let other_seed = other.map(authority_seed).transpose()?;
+        let seeds = std::iter::once(&seed).chain(&other_seed);
+        let external_keys = seeds.map(external_key).collect();
+
+        let key = authority_key(&seed)?;
+        let other = other_seed.as_ref().map(authority_key).transpose()?;
 
         let params = authority_params();
         let mut roots = RootCertStore::empty();
@@ -111,7 +117,13 @@ impl Credentials {
             roots: Arc::new(roots),
             provider,
             current,
+            external_keys,
         }))
+    }
+
+    /// A key for other purposes than TLS from each secret that this node trusts, beginning with its own.
+    pub fn external_keys(&self) -> &[[u8; 32]] {
+        &self.external_keys
     }
 
     /// Issues a certificate with this name and presents it in all later handshakes.
@@ -214,7 +226,7 @@ fn stretch(secret: &Secret) -> [u8; 32] {
     key
 }
 
-fn authority_key(secret: &Secret) -> Result<KeyPair, CredentialsError> {
+fn authority_seed(secret: &Secret) -> Result<[u8; 32], CredentialsError> {
     if secret.expose().chars().count() < SECRET_LEN_MIN {
         return Err(CredentialsError::SecretTooShort);
     }
@@ -222,7 +234,17 @@ fn authority_key(secret: &Secret) -> Result<KeyPair, CredentialsError> {
     let key = crate::key_cache::get_or_derive(secret, stretch);
     #[cfg(not(feature = "testing"))]
     let key = stretch(secret);
-    let der = [&PKCS8_PREFIX[..], &key].concat();
+    Ok(key)
+}
+
+fn external_key(seed: &[u8; 32]) -> [u8; 32] {
+    let key = ring::hmac::Key::new(ring::hmac::HMAC_SHA256, seed);
+    let tag = ring::hmac::sign(&key, b"external key");
+    std::array::from_fn(|at| tag.as_ref()[at])
+}
+
+fn authority_key(seed: &[u8; 32]) -> Result<KeyPair, CredentialsError> {
+    let der = [&PKCS8_PREFIX[..], seed].concat();
     KeyPair::from_pkcs8_der_and_sign_algo(&PrivatePkcs8KeyDer::from(der), &rcgen::PKCS_ED25519)
         .map_err(certificate_error)
 }

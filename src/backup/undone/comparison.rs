@@ -130,7 +130,17 @@ fn credentials(restored: &State, latest: &State) -> Vec<String> {
         }
     }
 
-    if API_SECRET.get(restored) != API_SECRET.get(latest) {
+    // The upgrade to format 8 may have hashed it in between.
+    let secret =
+        API_SECRET
+            .get(restored)
+            .map(|stored| match restored.properties.has_hashed_secret() {
+                true => stored.to_owned(),
+                false => latest
+                    .properties
+                    .stored_form(API_SECRET.key, stored.to_owned()),
+            });
+    if secret.as_deref() != API_SECRET.get(latest) {
         undone.push("the change of the API secret".to_owned());
     }
     undone

@@ -4,6 +4,7 @@ mod credential;
 mod hash;
 pub mod redaction;
 mod secret;
+mod secret_hash;
 #[cfg(test)]
 mod tests;
 mod verifier;
@@ -11,4 +12,5 @@ mod verifier;
 pub use credential::Credential;
 pub use hash::ScramHash;
 pub use secret::Secret;
+pub use secret_hash::SecretHash;
 pub use verifier::{DEFAULT_ITERATIONS, ITERATIONS, Verifier};

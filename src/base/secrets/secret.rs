@@ -1,4 +1,4 @@
-//! A secret that must be stored in plain text, such as the API's shared secret.
+//! A secret in plain text, such as a password that a client has sent.
 
 use std::fmt;
 

@@ -51,7 +51,12 @@ pub(super) trait Request {
 
     fn conditions(&self) -> Result<Option<Conditions>>;
 
-    fn idempotency_key(&self, _caller: &str, _body: &[u8]) -> Result<Option<IdempotencyKey>> {
+    fn idempotency_key(
+        &self,
+        _service: &Service,
+        _caller: &str,
+        _body: &[u8],
+    ) -> Result<Option<IdempotencyKey>> {
         Ok(None)
     }
 
@@ -174,7 +179,7 @@ pub(super) async fn dispatch<R: Request>(
 
     let limits = &service.config().limits;
     let (body, upload) = take_body(&mut request, endpoint, limits).await?;
-    caller.idempotency_key = request.idempotency_key(&caller.name, &body)?;
+    caller.idempotency_key = request.idempotency_key(service, &caller.name, &body)?;
 
     let mut query = QueryString::parse(request.query()).map_err(|_| {
         ErrorKind::IllegalArgument.with(

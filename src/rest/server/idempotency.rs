@@ -4,6 +4,7 @@ use actix_web::HttpRequest;
 use actix_web::http::Method;
 use actix_web::http::header::HeaderName;
 use hearth_service::IdempotencyKey;
+use hearth_state::{Refusal, RequestId, State};
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
@@ -17,18 +18,20 @@ const NAMESPACE: Uuid = Uuid::from_u128(0x7d2b_54b1_4c7e_4f0d_9a53_6f0c_5d0e_8a1
 
 /// The idempotency key of a write request. Keys are scoped to the caller.
 pub(crate) fn key(
+    state: &State,
     request: &HttpRequest,
     caller: &str,
     body: &[u8],
 ) -> Result<Option<IdempotencyKey>> {
     match *request.method() {
         Method::GET | Method::HEAD => Ok(None),
-        _ => key_of_any_method(request, caller, body),
+        _ => key_of_any_method(state, request, caller, body),
     }
 }
 
 /// For the User Service, which also writes with GET.
 pub(crate) fn key_of_any_method(
+    state: &State,
     request: &HttpRequest,
     caller: &str,
     body: &[u8],
@@ -44,10 +47,33 @@ pub(crate) fn key_of_any_method(
     }
 
     let scoped_key = [caller.as_bytes(), b"\0", value.as_bytes()].concat();
-    Ok(Some(IdempotencyKey {
+    let plain = IdempotencyKey {
         id: Uuid::new_v5(&NAMESPACE, &scoped_key),
         fingerprint: fingerprint(request, body),
+    };
+    if !state.rules().salts_fingerprints() || is_remembered(state, plain) {
+        return Ok(Some(plain));
+    }
+
+    // Backups have the fingerprint but not the key. Without it, guesses at a password in the request cannot be tested.
+    let salted = Sha256::new()
+        .chain_update(plain.fingerprint)
+        .chain_update(scoped_key)
+        .finalize();
+    Ok(Some(IdempotencyKey {
+        fingerprint: std::array::from_fn(|at| salted[at]),
+        ..plain
     }))
+}
+
+/// Whether the request, or its first action, was applied with this fingerprint, as it was before format 8.
+fn is_remembered(state: &State, key: IdempotencyKey) -> bool {
+    [key, key.nth(0), key.nth(1)].iter().any(|key| {
+        let outcome = state
+            .requests
+            .recall(RequestId(key.id), Some(key.fingerprint));
+        !matches!(outcome, None | Some(Err(Refusal::RequestMismatch)))
+    })
 }
 
 /// Distinguishes this request from others that reuse the same key.

@@ -4,6 +4,7 @@
 //! logins           user authentication: passwords, SCRAM credentials and hash upgrades
 //! proof            whether the credentials of an XMPP login are still valid
 //! credentials      authentication of API callers, and whether they may still read
+//! shared_secret    verifies the API's shared secret against its hash
 //! console_logins   login sessions of the console
 //! permissions      grants and revokes administrative permissions
 //! lockouts         account lockouts
@@ -15,12 +16,14 @@ mod lockouts;
 mod logins;
 pub(crate) mod permissions;
 mod proof;
+mod shared_secret;
 
 use std::sync::Arc;
 
 use self::credentials::CredentialCache;
 pub use self::logins::{PasswordCheck, ScramCredentials};
 pub use self::proof::{LoginProof, ProvedSecret};
+use self::shared_secret::SecretVerifier;
 use crate::ldap::LdapManager;
 use crate::login_gate::LoginGate;
 use crate::{Backend, ServiceError};
@@ -31,6 +34,7 @@ pub struct AuthManager {
     ldap: Arc<LdapManager>,
     login_gate: Arc<LoginGate>,
     credentials: CredentialCache,
+    secret: SecretVerifier,
 }
 
 impl AuthManager {
@@ -45,6 +49,7 @@ impl AuthManager {
             login_gate: Arc::clone(login_gate),
             credentials: CredentialCache::new(&backend.config.hashing)
                 .map_err(ServiceError::internal)?,
+            secret: SecretVerifier::default(),
         }))
     }
 }

@@ -4,7 +4,8 @@ use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use hearth_base::clock::Timestamp;
 use hearth_state::files::FileHash;
-use hearth_state::{Command, audit};
+use hearth_state::properties::SHARED_SECRET;
+use hearth_state::{Command, FormatRules, LogEntry, audit, encoding, keys, login_tokens};
 use uuid::Uuid;
 
 use super::{BackupManager, Download, too_many_backups};
@@ -21,7 +22,7 @@ const KNOWN_READERS_MAX: usize = 256;
 
 impl BackupManager {
     /// An encoded [`LogBatch`](hearth_raft::backup::LogBatch) with the entries after an index of a cluster. Without
-    /// `after` it is empty, and says where the log ends. `None` if this node's log lacks the next entry.
+    /// `after` it is empty, and says where the log ends. `None` if this node's log lacks the next entry, or must withhold one.
     ///
     /// # Errors
     /// The cluster is unavailable, or this node is at its limit of concurrent reads.
@@ -36,7 +37,10 @@ impl BackupManager {
 
         // Taken first, so that the state has every write that was acknowledged by then.
         let time = Timestamp::now();
-        let applied = self.backend.read().await?.index;
+        let state = self.backend.read().await?;
+        let applied = state.index;
+        let withholds_credentials = state.rules().hashes_shared_secret();
+        drop(state);
 
         let log = &self.backend.backups.log;
         let batch = match after {
@@ -50,6 +54,12 @@ impl BackupManager {
         let Some(batch) = batch else {
             return Ok(None);
         };
+
+        // A follower that still needs such an entry takes a new base, as it does after a purge.
+        let mut entries = batch.entries.iter();
+        if withholds_credentials && entries.any(|(_, entry)| reveals_credential(entry)) {
+            return Ok(None);
+        }
 
         let bytes = Bytes::from(batch.encode().map_err(ServiceError::internal)?);
         let chunks = stream::iter((0..bytes.len()).step_by(CHUNK_BYTES)).map(move |start| {
@@ -109,4 +119,28 @@ impl BackupManager {
         readers.insert(name);
         Ok(())
     }
+}
+
+/// Whether this is an entry from before format 8 that has the API secret, or the request id from which an API key or a
+/// login token was derived.
+fn reveals_credential(entry: &[u8]) -> bool {
+    let rules = encoding::format_of(entry).map(FormatRules::of);
+    if rules.is_none_or(FormatRules::hashes_shared_secret) {
+        return false;
+    }
+
+    // The key precedes the secret in every command that can set it, including those within jobs and atomic changes.
+    let key = SHARED_SECRET.as_bytes();
+    if entry.windows(key.len()).any(|bytes| bytes == key) {
+        return true;
+    }
+
+    LogEntry::decode(entry).is_ok_and(|LogEntry { proposal, .. }| {
+        let is_issued = matches!(
+            proposal.command,
+            Command::Keys(keys::Command::Create { .. } | keys::Command::Rotate { .. })
+                | Command::LoginTokens(login_tokens::Command::Issue(_))
+        );
+        is_issued && proposal.fingerprint.is_some()
+    })
 }

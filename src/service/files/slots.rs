@@ -105,13 +105,15 @@ impl FileManager {
             size,
             until: now.later(SLOT_LIFETIME),
         };
-        let token = sign(&slot, state.properties.cluster_key());
+        let token = sign(&slot, self.backend.external_keys.signing_key(&state));
         Ok((slot, token.ok_or(SlotError::Internal)?))
     }
 
     /// The slot encoded in a token, unless the token is invalid or expired.
     pub fn slot(&self, token: &str) -> Option<Slot> {
-        let slot = verify(token, self.backend.local().properties.cluster_key())?;
+        let state = self.backend.local();
+        let mut keys = self.backend.external_keys.verifying_keys(&state);
+        let slot = keys.find_map(|key| verify(token, key))?;
         (Timestamp::now() <= slot.until).then_some(slot)
     }
 }
@@ -133,7 +135,7 @@ fn signature(slot: &[u8], key: &str) -> Vec<u8> {
     ScramHash::Sha256.hmac(key.as_bytes(), &[PURPOSE, slot].concat())
 }
 
-/// Returns `None` if the cluster key is empty, because anyone could then forge tokens.
+/// Returns `None` if the key is empty, because anyone could then forge tokens.
 fn sign(slot: &Slot, key: &str) -> Option<String> {
     let mut token = postcard::to_stdvec(slot).ok().filter(|_| !key.is_empty())?;
     token.extend(signature(&token, key));
@@ -154,7 +156,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_tokens_signed_with_the_cluster_key_are_valid() {
+    fn only_tokens_signed_with_the_key_are_valid() {
         let slot = Slot {
             id: FileId([7; 16]),
             owner: Owner::User(hearth_state::testing::name("ann")),

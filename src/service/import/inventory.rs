@@ -566,7 +566,8 @@ impl<'a> Inventory<'a> {
         let old = properties.value(key).filter(|_| !is_initial);
         if property.replaces {
             // Once its value has been replaced in turn, only an import that overwrites sets it again.
-            let is_present = old.is_some_and(|old| self.replaces || old == property.value.trim());
+            let value = || properties.stored_form(key, property.value.trim().to_owned());
+            let is_present = old.is_some_and(|old| self.replaces || old == value());
             return self.keeps(&Item::new(Kind::Value.named(key), is_present));
         }
         if !is_permission_list(key) {

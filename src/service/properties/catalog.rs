@@ -87,7 +87,7 @@ properties! {
         default: AuthKinds::Both,
         fallback: AuthKinds::None,
     };
-    /// The shared secret of the REST API; a random one replaces a blank or deleted value.
+    /// The shared secret of the REST API; a random one replaces a blank or deleted value. Only its hash is stored.
     API_SECRET: Text = stored::SHARED_SECRET, Text::OPTIONAL;
     /// The IP addresses and ranges that may use the REST API and the console; if empty, all may.
     API_ALLOWED_IPS: List = "plugin.restapi.allowedIPs", List::new("", checks::ip_range);

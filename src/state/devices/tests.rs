@@ -14,6 +14,7 @@ fn token(number: u64) -> Token {
         binding: TokenBinding::Exporter,
         expires_at: Timestamp(5),
         count: None,
+        key: None,
     }
 }
 

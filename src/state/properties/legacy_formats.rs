@@ -1,5 +1,6 @@
 //! The rules of older formats for properties, and their migration when the cluster raises its format.
 
+use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Domain, Localpart};
 
 use super::account_references::replaced;
@@ -11,7 +12,7 @@ use super::{
 use crate::{Context, FormatRules, Output};
 
 impl Properties {
-    pub(super) fn migrate(&mut self, from: FormatRules, to: FormatRules) {
+    pub(super) fn migrate(&mut self, from: FormatRules, to: FormatRules, at: Timestamp) {
         let introduces = |rule: fn(FormatRules) -> bool| rule(to) && !rule(from);
         if introduces(FormatRules::normalizes_welcome_switch) {
             self.normalize_welcome();
@@ -38,6 +39,10 @@ impl Properties {
         }
         if let Some(stored) = self.stored.remove(CLUSTER_KEY) {
             self.adopt_cluster_key(CLUSTER_KEY, &stored.value);
+        }
+        // The salt comes from the cluster key, so this is last.
+        if introduces(FormatRules::hashes_shared_secret) {
+            self.migrate_secret(from, at);
         }
     }
 

@@ -1,10 +1,11 @@
-//! Server dialback (XEP-0220). The keys derive from the cluster's key (XEP-0185), so any node can verify
+//! Server dialback (XEP-0220). The keys derive from one that the nodes share (XEP-0185), so any node can verify
 //! those of any other.
 
 use data_encoding::HEXLOWER;
 use hearth_base::jid::Domain;
 use hearth_base::secrets::ScramHash;
 use hearth_base::xml::{EscapeContext, escaped};
+use hearth_service::Service;
 use hearth_state::State;
 use hearth_state::federation::LinkId;
 use hearth_xml::{Element, ns};
@@ -19,18 +20,29 @@ pub(super) fn is_allowed(state: &State, remote: &Domain) -> bool {
 }
 
 /// The key with which we authenticate the stream with this id.
-pub(super) fn key(state: &State, link: &LinkId, stream_id: &str) -> String {
-    let secret = ScramHash::Sha256.hmac(state.properties.cluster_key().as_bytes(), b"dialback");
+pub(super) fn key(service: &Service, link: &LinkId, stream_id: &str) -> String {
+    let state = service.local();
+    derive(service.external_keys().signing_key(&state), link, stream_id)
+}
+
+fn derive(shared: &str, link: &LinkId, stream_id: &str) -> String {
+    let secret = ScramHash::Sha256.hmac(shared.as_bytes(), b"dialback");
     let text = format!("{} {} {stream_id}", link.remote, link.local);
     HEXLOWER.encode(&ScramHash::Sha256.hmac(&secret, text.as_bytes()))
 }
 
-pub(super) fn is_own_key(state: &State, link: &LinkId, stream_id: &str, presented: &str) -> bool {
-    let expected = key(state, link, stream_id);
-    expected
-        .as_bytes()
-        .ct_eq(presented.trim().as_bytes())
-        .into()
+pub(super) fn is_own_key(
+    service: &Service,
+    link: &LinkId,
+    stream_id: &str,
+    presented: &str,
+) -> bool {
+    let state = service.local();
+    let mut shared_keys = service.external_keys().verifying_keys(&state);
+    shared_keys.any(|shared| {
+        let expected = derive(shared, link, stream_id);
+        bool::from(expected.as_bytes().ct_eq(presented.trim().as_bytes()))
+    })
 }
 
 /// The link that a received dialback element is about.

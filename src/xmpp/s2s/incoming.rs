@@ -358,7 +358,7 @@ impl<'s> Incoming<'s> {
         match (request.name(), request.attr("type"), request.attr("id")) {
             ("verify", None, Some(id)) => {
                 let is_valid =
-                    dialback::is_own_key(&self.server.service.local(), &link, id, &request.text());
+                    dialback::is_own_key(&self.server.service, &link, id, &request.text());
                 self.put_verdict(request, &link, Some(id), is_valid);
                 Ok(())
             }

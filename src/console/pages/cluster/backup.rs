@@ -95,7 +95,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent, PageError> {
         div.panels {
             section.panel {
                 h2 { "Back up now" }
-                p { "All data in one file, including uploaded files, the API secret and the cluster certificate with its key. The nodes' configuration files are not included." }
+                p { "All data in one file, including uploaded files, password hashes and the cluster certificate with its key. The nodes' configuration files are not included." }
                 (call.form("tools", "backup", "backup", call.button("main", "Download a backup")))
                 p.hint { "Check the file with " code { "hearth backup verify" } ". A download does not count as the last backup, because the server cannot tell whether it was saved." }
             }

@@ -14,7 +14,7 @@ use hearth_base::clock::Timestamp;
 use hearth_base::config::Config;
 use hearth_base::ids;
 use hearth_base::jid::Localpart;
-use hearth_base::secrets::{DEFAULT_ITERATIONS, Secret};
+use hearth_base::secrets::{DEFAULT_ITERATIONS, Secret, SecretHash};
 use hearth_base::telemetry::output::{self, Stream};
 use hearth_service::rooms::services;
 use hearth_service::{Backend, ServiceError, properties};
@@ -123,8 +123,14 @@ async fn create_administrator(backend: &Backend, password: Secret) -> Result<(),
 /// Stores the domain, the API secret and a new cluster key in one log entry.
 async fn seed_properties(backend: &Backend, secret: &Secret) -> Result<(), StartError> {
     let key = ids::random_secret().map_err(|error| bootstrap_error(&error))?;
-    let mut seeds = properties::initial_properties(&backend.domain, secret.expose(), &key);
-    if backend.reads.local().rules().lists_first_administrator() {
+    let state = backend.reads.local();
+    let secret = match state.properties.has_hashed_secret() && !secret.is_blank() {
+        true => SecretHash::derive(secret.expose(), &key).encode(),
+        false => secret.expose().to_owned(),
+    };
+
+    let mut seeds = properties::initial_properties(&backend.domain, &secret, &key);
+    if state.rules().lists_first_administrator() {
         let admin = format!("{}@{}", stored::FIRST_ADMIN, backend.domain);
         seeds.push((stored::ADMINS.into(), admin));
     }

@@ -184,6 +184,7 @@ pub(crate) async fn open(
         transitions,
         views,
         rpc_server: Some(rpc_server.task),
+        external_keys: credentials.external_keys().to_vec(),
     })
 }
 

@@ -15,6 +15,7 @@ fn known(number: u64, text: &str, signed: TokenBinding) -> (Token, Secret) {
         binding: signed,
         expires_at: Timestamp(2000),
         count: Some(3),
+        key: None,
     };
     (token, Secret::new(text))
 }
