@@ -85,7 +85,6 @@ const NOT_DRAWN: [(&str, &[&str]); 9] = [
             "DELETE /hearth/v1/rooms/{roomName}/occupants/{nick}",
             "PUT /hearth/v1/rooms/{roomName}/occupants/{nick}",
             "DELETE /hearth/v1/sessions/{jid}",
-            "DELETE /hearth/v1/users/{username}/devices",
             "DELETE /hearth/v1/users/{username}/devices/{id}",
             "DELETE /hearth/v1/users/{username}/logins/{login}",
             "DELETE /hearth/v1/users/{username}/push/{registration}",
@@ -124,7 +123,10 @@ const NOT_DRAWN: [(&str, &[&str]); 9] = [
     ),
     (
         "concerns an identity provider, whose logins `clients/auth/test_oidc.py` checks",
-        &["DELETE /hearth/v1/oidc/bindings/{username}"],
+        &[
+            "PUT /hearth/v1/oidc/bindings/{username}",
+            "DELETE /hearth/v1/oidc/bindings/{username}",
+        ],
     ),
 ];
 

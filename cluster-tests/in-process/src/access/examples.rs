@@ -3,7 +3,7 @@
 use super::operation::DirectoryChange::{self, *};
 use super::operation::GroupRole::*;
 use super::operation::Operation::{self, *};
-use super::operation::{Action, Method, Party, Rank, Role, RoomFields};
+use super::operation::{Action, Interface, Issued, Method, Party, Rank, Role, RoomFields};
 use super::replay;
 use super::slips::Slip;
 
@@ -203,5 +203,82 @@ fn history_outlives_a_year_its_sender_and_an_unconfirmed_retention() {
         DeleteUser("bob.roe"),
         WaitDays(400),
         SetRetention("7"),
+    ]);
+}
+
+const ISSUER_SCOPES: &[&str] = &["users:read", "keys:write"];
+
+#[test]
+fn an_export_and_a_backup_yield_no_api_secret() {
+    check(&[SetApiSecret(101), ReadCopies]);
+}
+
+#[test]
+fn an_export_and_a_backup_yield_no_login_of_a_user_or_a_program() {
+    check(&[
+        Directory(Connect),
+        CreateComponent(101),
+        Grant("ann.lee", Role::Administrator),
+        SignIn("ann.lee", 102),
+        IssueAppPassword("bob.roe", 103),
+        CreateKey("portal", None, BOTH_SCOPES, 104),
+        ReadCopies,
+    ]);
+}
+
+#[test]
+fn signing_out_ends_every_login_of_that_user_alone() {
+    for interface in [Interface::Console, Interface::Api] {
+        check(&[
+            Grant("ann.lee", Role::Administrator),
+            SignIn("ann.lee", 101),
+            SignIn("bob.roe", 102),
+            IssueToken("ann.lee", 103),
+            SignOut("ann.lee", interface),
+            ReplacePassword("bob.roe", 104, interface),
+        ]);
+    }
+}
+
+#[test]
+fn the_keys_of_a_deleted_key_wait_for_a_takeover() {
+    check(&[
+        CreateKey("portal", None, ISSUER_SCOPES, 101),
+        CreateKey("worker", Some("portal"), ISSUER_SCOPES, 102),
+        CreateKey("report", Some("worker"), ISSUER_SCOPES, 103),
+        DeleteKey("portal", Issued::Suspended),
+        TakeOverKey("worker"),
+    ]);
+}
+
+#[test]
+fn the_keys_of_a_deleted_administrator_wait_for_a_takeover() {
+    check(&[
+        Grant("ann.lee", Role::Administrator),
+        CreateKey("portal", Some("ann.lee"), ISSUER_SCOPES, 101),
+        CreateKey("worker", Some("portal"), ISSUER_SCOPES, 102),
+        DeleteUser("ann.lee"),
+        TakeOverKey("portal"),
+    ]);
+}
+
+#[test]
+fn a_deletion_can_keep_the_keys() {
+    check(&[
+        Grant("ann.lee", Role::Administrator),
+        CreateKey("portal", Some("ann.lee"), ISSUER_SCOPES, 101),
+        CreateKey("worker", Some("portal"), ISSUER_SCOPES, 102),
+        DeleteUserKeepingKeys("ann.lee"),
+        DeleteKey("portal", Issued::Kept),
+    ]);
+}
+
+#[test]
+fn a_deny_rule_for_a_room_removes_its_occupants() {
+    check(&[
+        SignIn("ann.lee", 101),
+        SignIn("bob.roe", 102),
+        AddRule(Action::Deny, Party::Group("Sales"), Party::Room("lobby")),
+        Join("bob.roe", "Sales"),
     ]);
 }

@@ -1,11 +1,15 @@
 //! The access invariant: access widens only through an explicit grant, and no room, message or attachment is
-//! lost unless a request has named that. Both also hold for requests with mistakes.
+//! lost unless a request has named that. Both also hold for requests with mistakes. A revoked credential is
+//! refused, the others keep working, and an export or a backup yields none.
 //!
 //! ```text
 //! operation   the administrative operations, and the endpoint of each
 //! generator   draws sequences of them
 //! slips       leaves out or misspells their fields and names
 //! site        executes them on a node with a directory and a webhook receiver
+//! credentials executes those that issue and revoke keys and logins
+//! clients     keeps sessions, device tokens and console logins, and tries them again
+//! copies      looks for credentials in an export and a backup
 //! observer    finds out what everybody can do, through the real entry points
 //! agreement   checks that explanations and affiliation lists say what was observed
 //! model       says what everybody may do
@@ -17,6 +21,9 @@
 //! `HEARTH_TEST_SEED` selects the sequences, and `HEARTH_ACCESS_CASES` says how many there are.
 
 mod agreement;
+mod clients;
+mod copies;
+mod credentials;
 mod endpoints;
 mod examples;
 mod generator;
@@ -56,18 +63,20 @@ fn run(mut next: impl FnMut(&Model) -> Option<Operation>) -> Result<usize, Failu
             Some(outcome) => model.apply(&operation, &outcome),
             None => println!("refused: {operation:?}"),
         }
-        let changes_nothing = matches!(operation, Operation::Backup);
-        steps.push(operation);
-        if changes_nothing {
-            continue;
-        }
+        let violations = match operation {
+            Operation::Backup => Vec::new(),
+            Operation::ReadCopies => site.leaks(),
+            _ => {
+                let (facts, disagreements) = site.observe();
+                observed += facts.len();
+                [disagreements, model.violations(&facts)].concat()
+            }
+        };
 
-        let (facts, mut violations) = site.observe();
-        violations.extend(model.violations(&facts));
+        steps.push(operation);
         if !violations.is_empty() {
             return Err(Failure { steps, violations });
         }
-        observed += facts.len();
     }
     Ok(observed)
 }

@@ -3,16 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use cluster_tests::Response;
 use serde_json::{Value, json};
 
 use super::agreement::Visits;
-use super::operation::{Name, Secret};
+use super::operation::{Client, Name, Secret};
 use super::site::{COMPONENT, NODE, Site, accepted, basic, password};
 use crate::harness::user::{MUC, pubsub};
 use crate::harness::{Checked, DOMAIN, Element, Json, User, body, iq, localpart, presence};
 
 /// For each of these scopes, a request of Hearth's API that needs it. Only administrators have the last.
-const PROBES: [(&str, &str); 3] = [
+pub(super) const PROBES: [(&str, &str); 3] = [
     ("users:read", "/users"),
     ("groups:read", "/groups"),
     ("components:read", "/components"),
@@ -26,6 +27,10 @@ pub(super) enum Fact {
     LogsIn(Name, Secret),
     PasswordHasScope(Name, Secret, &'static str),
     KeyHasScope(Secret, &'static str),
+    ApiSecretWorks(Secret),
+    ClientWorks(Client, Secret),
+    /// The session with this number gets the messages of the room that it has entered.
+    HearsRoom(Secret),
     ComponentConnects(Secret),
     Enters(Name, String),
     ReadsArchive(Name, String),
@@ -40,9 +45,11 @@ pub(super) enum Fact {
     HasAttachment(String),
 }
 
+pub(super) type Facts = BTreeSet<Fact>;
+
 impl Site {
     /// Returns the facts, and where the node's own reports disagree with them.
-    pub(super) fn observe(&self) -> (BTreeSet<Fact>, Vec<String>) {
+    pub(super) fn observe(&self) -> (Facts, Vec<String>) {
         let mut facts = BTreeSet::new();
 
         let clients = self.log_in(&mut facts);
@@ -62,11 +69,12 @@ impl Site {
         self.connect_components(&mut facts);
         self.await_webhook(&mut facts);
         self.read_record(&mut facts);
+        self.use_clients(&mut facts);
         (facts, disagreements)
     }
 
     /// Returns a client of each user who can log in.
-    fn log_in(&self, facts: &mut BTreeSet<Fact>) -> BTreeMap<Name, User> {
+    fn log_in(&self, facts: &mut Facts) -> BTreeMap<Name, User> {
         let mut clients = BTreeMap::new();
         for (&(name, secret), text) in &self.logins {
             if let Some(client) = self.node.try_log_in(name, text) {
@@ -82,7 +90,7 @@ impl Site {
         api.get("/chatrooms").ok()["chatRooms"].each("roomName")
     }
 
-    fn chat(&self, clients: &BTreeMap<Name, User>, facts: &mut BTreeSet<Fact>) -> Visits {
+    fn chat(&self, clients: &BTreeMap<Name, User>, facts: &mut Facts) -> Visits {
         let rooms = self.rooms();
         let text = self.node.unique("hello ");
 
@@ -132,7 +140,7 @@ impl Site {
         visits
     }
 
-    fn call_api(&self, facts: &mut BTreeSet<Fact>) {
+    fn call_api(&self, facts: &mut Facts) {
         for (&(name, secret), text) in &self.logins {
             let scopes = self.scopes(&basic(name, text)).into_iter();
             facts.extend(scopes.map(|scope| Fact::PasswordHasScope(name, secret, scope)));
@@ -142,6 +150,29 @@ impl Site {
             let scopes = self.scopes(&format!("Bearer {text}")).into_iter();
             facts.extend(scopes.map(|scope| Fact::KeyHasScope(*secret, scope)));
         }
+
+        for (secret, text) in &self.api_secrets {
+            facts.extend(
+                self.accepts_api_secret(text)
+                    .then_some(Fact::ApiSecretWorks(*secret)),
+            );
+        }
+    }
+
+    /// Whether the REST API or the User Service does.
+    pub(super) fn accepts_api_secret(&self, text: &str) -> bool {
+        let query = form_urlencoded::byte_serialize(text.as_bytes());
+        let target = format!(
+            "/userservice?type=grouplist&secret={}",
+            String::from_iter(query)
+        );
+
+        let responses = [
+            self.node.openfire().authorized(text).get("/groups"),
+            self.node.http().get(&target),
+        ];
+        let is_accepted = |one: &Response| one.status == 200 && !one.text().contains("<error>");
+        responses.iter().any(is_accepted)
     }
 
     fn scopes(&self, authorization: &str) -> Vec<&'static str> {
@@ -155,7 +186,7 @@ impl Site {
         allowed.map(|(scope, _)| scope).collect()
     }
 
-    fn connect_components(&self, facts: &mut BTreeSet<Fact>) {
+    fn connect_components(&self, facts: &mut Facts) {
         let domain = format!("{COMPONENT}.{DOMAIN}");
         for secret in &self.component_secrets {
             if let Some(component) = self.node.try_component(&domain, &password(*secret)) {
@@ -166,7 +197,7 @@ impl Site {
     }
 
     /// Causes a new event of each topic, so that a late delivery of an earlier one does not count.
-    fn await_webhook(&self, facts: &mut BTreeSet<Fact>) {
+    fn await_webhook(&self, facts: &mut Facts) {
         let Some(id) = &self.webhook else {
             return;
         };
@@ -193,7 +224,7 @@ impl Site {
         facts.extend(delivered());
     }
 
-    fn read_record(&self, facts: &mut BTreeSet<Fact>) {
+    fn read_record(&self, facts: &mut Facts) {
         if !self.has_contracts {
             return;
         }
@@ -224,7 +255,7 @@ impl Site {
 }
 
 /// Reads the archive of a room from outside, and asks to enter it. Returns the stanzas that have arrived meanwhile.
-fn visit_room(name: Name, client: &User, room: &str, facts: &mut BTreeSet<Fact>) -> Vec<Element> {
+fn visit_room(name: Name, client: &User, room: &str, facts: &mut Facts) -> Vec<Element> {
     let address = format!("{room}@conference.{DOMAIN}");
 
     let answered = client.exchange("set", &address, "<query xmlns='urn:xmpp:mam:2'/>");

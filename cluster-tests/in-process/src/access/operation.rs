@@ -12,6 +12,8 @@ pub(super) const LOCAL_USERS: [Name; 3] = ["ann.lee", "bob.roe", "cem.kaya"];
 pub(super) const DIRECTORY_USERS: [Name; 2] = ["rae", "tim"];
 pub(super) const GROUPS: [Name; 2] = ["Sales", "Staff"];
 pub(super) const ROOMS: [Name; 2] = ["board", "lobby"];
+/// The second is usually made by the first, and the third by the second.
+pub(super) const KEYS: [Name; 3] = ["portal", "worker", "report"];
 pub(super) const DELEGATED_SCOPES: Scopes = &["users:read", "groups:read", "keys:write"];
 /// For how many days a temporary role is granted.
 pub(super) const TEMPORARY_DAYS: u32 = 2;
@@ -30,6 +32,8 @@ pub(super) enum Party {
     Anyone,
     User(Name),
     Group(Name),
+    /// Only as the recipient in a communication rule.
+    Room(Name),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,6 +66,29 @@ pub(super) enum Action {
 pub(super) enum Method {
     Post,
     Put,
+}
+
+/// What keeps working after a login, without the password.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Client {
+    Session,
+    Device,
+    Console,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Interface {
+    Api,
+    Console,
+}
+
+/// What becomes of the keys that a deleted key has made.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Issued {
+    /// The default.
+    Suspended,
+    Kept,
+    Revoked,
 }
 
 /// What a write of an existing room names, besides a new description.
@@ -105,12 +132,22 @@ pub(super) enum Operation {
     Unlock(Name),
     Erase(Name),
     DeleteUser(Name),
+    DeleteUserKeepingKeys(Name),
     Grant(Name, Role),
     /// Appends the user to the property that lists the administrators.
     Appoint(Name),
     Revoke(Name),
     IssueToken(Name, Secret),
+    IssueAppPassword(Name, Secret),
     RevokeTokens(Name),
+
+    /// The user logs in with each kind of client, and the session enters `lobby`. The number names those clients.
+    SignIn(Name, Secret),
+    RevokeDevices(Name),
+    SignOut(Name, Interface),
+    /// Sets a password and signs the user out, as the console and the command line do by default.
+    ReplacePassword(Name, Secret, Interface),
+    SetApiSecret(Secret),
 
     Befriend(Name, Name),
     Unsubscribe(Name, Name),
@@ -143,14 +180,14 @@ pub(super) enum Operation {
     EnableRule(u64, bool),
     DeleteRule(u64),
 
-    /// With the user who sends the request. `None` is the shared secret.
+    /// With the user or the key that sends the request. `None` is the shared secret.
     CreateKey(Name, Option<Name>, Scopes, Secret),
     /// Also removes the expiry.
     EditKey(Name, Scopes),
     /// With whether the old secret stays valid for a while.
     RotateKey(Name, Option<Name>, bool, Secret),
     TakeOverKey(Name),
-    DeleteKey(Name),
+    DeleteKey(Name, Issued),
 
     /// A key subscribes to the changes of `users` or `groups`. There is at most one webhook.
     CreateWebhook(Name, &'static str),
@@ -174,6 +211,8 @@ pub(super) enum Operation {
     Directory(DirectoryChange),
     Import,
     Backup,
+    /// Looks for credentials in an export and a backup.
+    ReadCopies,
     /// Everything that is missing, or the account, the group or the room of this name.
     Undelete(Option<Name>),
     WaitDays(u32),
@@ -232,11 +271,14 @@ impl Operation {
             Lock(_) => "POST /lockouts/{username}",
             Unlock(_) => "DELETE /lockouts/{username}",
             Erase(_) => "POST /hearth/v1/users/{username}/erasure",
-            DeleteUser(_) => "DELETE /users/{username}",
+            DeleteUser(_) | DeleteUserKeepingKeys(_) => "DELETE /users/{username}",
             Grant(..) => "PUT /hearth/v1/users/{username}/rights",
             Revoke(_) => "DELETE /hearth/v1/users/{username}/rights",
-            IssueToken(..) => "POST /hearth/v1/users/{username}/logins",
+            IssueToken(..) | IssueAppPassword(..) => "POST /hearth/v1/users/{username}/logins",
             RevokeTokens(_) => "DELETE /hearth/v1/users/{username}/logins",
+            RevokeDevices(_) => "DELETE /hearth/v1/users/{username}/devices",
+            SignOut(_, Interface::Api) => "POST /hearth/v1/users/{username}/sign-out",
+            ReplacePassword(_, _, Interface::Api) => "PATCH /hearth/v1/users/{username}",
 
             Befriend(..) => "POST /users/{username}/roster",
             Unsubscribe(..) => "PUT /users/{username}/roster/{rosterJid}",
@@ -270,7 +312,7 @@ impl Operation {
             EditKey(..) => "PUT /hearth/v1/keys/{name}",
             RotateKey(..) => "POST /hearth/v1/keys/{name}/rotate",
             TakeOverKey(_) => "POST /hearth/v1/keys/{name}/takeover",
-            DeleteKey(_) => "DELETE /hearth/v1/keys/{name}",
+            DeleteKey(..) => "DELETE /hearth/v1/keys/{name}",
 
             CreateWebhook(..) => "POST /hearth/v1/webhooks",
             EditWebhook(_) => "PUT /hearth/v1/webhooks/{webhook}",
@@ -292,7 +334,15 @@ impl Operation {
             Patch(change) => return change.patch_endpoint(),
             Manifest(_) => "POST /hearth/v1/manifest",
             Careless(_, meant) => return meant.endpoint(),
-            Block(..) | AffiliateWithNode(..) | Backup | WaitDays(_) => return None,
+            Block(..)
+            | AffiliateWithNode(..)
+            | SignIn(..)
+            | SignOut(..)
+            | ReplacePassword(..)
+            | SetApiSecret(_)
+            | Backup
+            | ReadCopies
+            | WaitDays(_) => return None,
         })
     }
 }

@@ -12,10 +12,11 @@ use hearth_base::jid::Domain;
 use hearth_service::undelete::{Report, Selection};
 use serde_json::{Value, json};
 
+use super::clients::Clients;
 use super::model::Model;
 use super::operation::{
-    Action, DELEGATED_SCOPES, DIRECTORY_USERS, DirectoryChange, GROUPS, GroupRole, Name, Operation,
-    Party, ROOMS, Rank, Role, RoomFields, Secret, TEMPORARY_DAYS,
+    Action, Client, DELEGATED_SCOPES, DIRECTORY_USERS, DirectoryChange, GROUPS, GroupRole, Name,
+    Operation, Party, ROOMS, Rank, Role, RoomFields, Secret, TEMPORARY_DAYS,
 };
 use super::slips::Slip;
 use crate::chat::Receiver;
@@ -27,6 +28,7 @@ use crate::undelete::Backup;
 
 pub(super) const COMPONENT: &str = "gateway";
 pub(super) const NODE: &str = "deals";
+pub(super) const BIND_PASSWORD: &str = "the password of the bind account";
 const ADMINISTRATORS: &str = "admin.authorizedJIDs";
 const MAX_AGE: &str = "conversation.maxAge";
 /// The directory entries of users whom no operation names.
@@ -38,6 +40,7 @@ const STEP_TIME: Duration = Duration::from_secs(20);
 pub(super) enum Outcome {
     Done,
     RuleAdded(u64),
+    SignedIn(Vec<Client>),
     Synced {
         entries: Entries,
         is_held: bool,
@@ -46,9 +49,9 @@ pub(super) enum Outcome {
     Undeleted(Report, BTreeMap<Name, Vec<String>>),
 }
 
-/// The text of a password or of a component's secret.
+/// The text of a password or of a component's secret. None is a part of another.
 pub(super) fn password(secret: Secret) -> String {
-    format!("the secret number {secret}")
+    format!("the secret number {secret:03}")
 }
 
 pub(super) fn basic(name: &str, password: &str) -> String {
@@ -63,6 +66,9 @@ pub(super) struct Site {
     backup: Option<Backup>,
     /// Each name with the passwords and login tokens of all its holders.
     pub logins: BTreeMap<(Name, Secret), String>,
+    pub clients: BTreeMap<Secret, Clients>,
+    /// The first has the number 0.
+    pub api_secrets: BTreeMap<Secret, String>,
     pub key_secrets: BTreeMap<Secret, String>,
     pub component_secrets: BTreeSet<Secret>,
     pub webhook: Option<String>,
@@ -87,6 +93,8 @@ impl Site {
             directory: None,
             backup: None,
             logins: BTreeMap::new(),
+            clients: BTreeMap::new(),
+            api_secrets: [(0, SECRET.to_owned())].into(),
             key_secrets: BTreeMap::new(),
             component_secrets: BTreeSet::new(),
             webhook: None,
@@ -106,6 +114,9 @@ impl Site {
             Operation::Careless(slip, meant) => return self.execute_with(*slip, meant, model),
             Operation::Directory(change) => return self.change_directory(operation, change),
             Operation::Undelete(name) => return self.undelete(*name),
+            Operation::SignIn(..) | Operation::SignOut(..) | Operation::ReplacePassword(..) => {
+                return self.change_logins(operation, model);
+            }
             Operation::AddRule(action, from, to) => {
                 let action = if *action == Action::Allow {
                     "allow"
@@ -118,6 +129,7 @@ impl Site {
             }
             Operation::Import => drop(company::import(&self.node, &dump(), Default::default())),
             Operation::Backup => self.backup = Some(Backup::of(&self.node)),
+            Operation::ReadCopies => {}
             Operation::WaitDays(days) => self.clock.advance(DAY * *days),
             Operation::Patch(change) | Operation::Manifest(change) => {
                 self.patch(operation, change, model)?
@@ -209,7 +221,7 @@ impl Site {
                     .extend(own.map(|((_, secret), text)| ((to, secret), text)));
             }
             Lock(name) | Unlock(name) | Erase(name) | DeleteUser(name) | Revoke(name)
-            | RevokeTokens(name) => send(&[name], Value::Null)?,
+            | RevokeTokens(name) | RevokeDevices(name) => send(&[name], Value::Null)?,
             Grant(name, role) => send(&[name], rights(role))?,
             Appoint(name) => {
                 let path = format!("/system/properties/{ADMINISTRATORS}");
@@ -220,8 +232,9 @@ impl Site {
                 (model.has_user(name) || self.directory.is_none()).then_some(())?;
                 send(&[], json!({"key": ADMINISTRATORS, "value": value}))?
             }
-            IssueToken(name, secret) => {
-                let request = json!({"seconds": 86_400, "name": "phone"});
+            IssueToken(name, secret) | IssueAppPassword(name, secret) => {
+                let label = matches!(operation, IssueAppPassword(..)).then_some("phone");
+                let request = json!({"seconds": 3600, "name": label});
                 let issued = self.send(operation, &[name], request)?;
                 let token = issued["password"].str().to_owned();
                 self.logins.insert((name, secret), token);
@@ -331,36 +344,12 @@ impl Site {
     fn change_integrations(&mut self, operation: &Operation, model: &Model) -> Option<()> {
         use Operation::*;
         let send = |path: &[&str], body| self.send(operation, path, body).map(drop);
-        let login = |user: Option<Name>| match user {
-            Some(user) => Some(basic(user, &password(model.password(user)?))),
-            None => Some(SECRET.to_owned()),
-        };
         let webhook = |topic| json!({"url": self.receiver.url(), "types": [topic]});
 
         match *operation {
-            CreateKey(name, by, scopes, secret) => {
-                let rights = by.and_then(|user| {
-                    accepted(&self.node.api().get(&format!("/users/{user}/rights")))
-                });
-                let expires = rights.map_or(Value::Null, |rights| rights["expires"].clone());
-                let key = json!({"name": name, "scopes": scopes, "expires": expires});
-
-                let created = self.send_as(&login(by)?, operation, &[], key)?;
-                self.key_secrets
-                    .insert(secret, created["key"].str().to_owned());
-            }
-            EditKey(name, scopes) => send(&[name], json!({"scopes": scopes, "expires": null}))?,
-            RotateKey(name, by, overlaps, secret) => {
-                let overlap = json!({"overlap": if overlaps { 86_400 } else { 0 }});
-                let rotated = self.send_as(&login(by)?, operation, &[name], overlap)?;
-                self.key_secrets
-                    .insert(secret, rotated["key"].str().to_owned());
-            }
-            TakeOverKey(name) | DeleteKey(name) => send(&[name], Value::Null)?,
-
             CreateWebhook(key, topic) => {
                 self.webhook.is_none().then_some(())?;
-                let bearer = format!("Bearer {}", self.key_secrets[&model.key_secret(key)?]);
+                let bearer = self.authorization(Some(key), model)?;
                 let created = self.send_as(&bearer, operation, &[], webhook(topic))?;
                 self.webhook = Some(created["id"].to_string());
             }
@@ -379,12 +368,12 @@ impl Site {
                 self.component_secrets.insert(secret);
             }
             DeleteComponent => send(&[COMPONENT], Value::Null)?,
-            _ => self.change_record(operation)?,
+            _ => self.change_keys(operation, model)?,
         }
         Some(())
     }
 
-    fn change_record(&mut self, operation: &Operation) -> Option<()> {
+    pub(super) fn change_record(&mut self, operation: &Operation) -> Option<()> {
         let send = |path: &[&str], body| self.send(operation, path, body).map(drop);
 
         match *operation {
@@ -464,7 +453,7 @@ impl Site {
         }
 
         self.node.set_property("ldap.adminDN", "cn=reader,dc=corp");
-        self.node.set_property("ldap.adminPassword", "reader");
+        self.node.set_property("ldap.adminPassword", BIND_PASSWORD);
         self.node.set_property("ldap.removal.days", "0");
         self.directory = Some(Directory::start(&self.node, entries));
     }
@@ -528,12 +517,17 @@ impl Site {
         owner.close();
     }
 
-    fn send(&self, operation: &Operation, parameters: &[&str], body: Value) -> Option<Value> {
-        self.send_as(SECRET, operation, parameters, body)
+    pub(super) fn send(
+        &self,
+        operation: &Operation,
+        parameters: &[&str],
+        body: Value,
+    ) -> Option<Value> {
+        self.send_as(&self.node.api_secret(), operation, parameters, body)
     }
 
     /// Sends the request of an operation, with these values for the parameters of its path.
-    fn send_as(
+    pub(super) fn send_as(
         &self,
         authorization: &str,
         operation: &Operation,
@@ -561,7 +555,12 @@ impl Site {
         if matches!(operation, Operation::EditKey(..)) {
             api = api.header("If-Match", "*");
         }
-        accepted(&api.authorized(authorization).call(method, path, body))
+
+        let response = api.authorized(authorization).call(method, path, body);
+        if response.status >= 400 {
+            println!("{method} {path}: {}", response.text());
+        }
+        accepted(&response)
     }
 }
 
@@ -655,6 +654,7 @@ fn notation(party: Party) -> String {
         Party::Anyone => "anyone".to_owned(),
         Party::User(name) => format!("user:{name}"),
         Party::Group(name) => format!("group:{name}"),
+        Party::Room(name) => format!("user:{name}@conference.{DOMAIN}"),
     }
 }
 

@@ -2,7 +2,6 @@
 
 use std::fmt::Display;
 
-use cluster_tests::node::SECRET;
 use cluster_tests::{Client, Response};
 use serde_json::Value;
 
@@ -17,11 +16,11 @@ pub(crate) struct Api {
 }
 
 impl Api {
-    pub(super) fn new(client: Client, base: &'static str) -> Self {
+    pub(super) fn new(client: Client, base: &'static str, secret: String) -> Self {
         Self {
             client,
             base,
-            authorization: SECRET.to_owned(),
+            authorization: secret,
             accept: "application/json",
             query: String::new(),
         }

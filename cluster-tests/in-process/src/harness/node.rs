@@ -34,6 +34,7 @@ pub(crate) struct TestNode {
     /// Holds the configuration, certificates, uploads, snapshots and the archive index.
     dir: TempDir,
     pub(crate) disk: MemoryDisk,
+    api_secret: Mutex<String>,
     serial: AtomicUsize,
     _clock: clock::Guard,
 }
@@ -63,6 +64,7 @@ impl TestNode {
             runtime,
             dir,
             disk,
+            api_secret: Mutex::new(SECRET.to_owned()),
             serial: AtomicUsize::new(0),
             _clock,
         }
@@ -90,12 +92,26 @@ impl TestNode {
 
     /// A client for Hearth's own API.
     pub(crate) fn api(&self) -> Api {
-        Api::new(self.http(), "/hearth/v1")
+        Api::new(self.http(), "/hearth/v1", self.api_secret())
     }
 
     /// A client for Openfire's API.
     pub(crate) fn openfire(&self) -> Api {
-        Api::new(self.http(), cluster_tests::rest::BASE)
+        Api::new(self.http(), cluster_tests::rest::BASE, self.api_secret())
+    }
+
+    pub(crate) fn api_secret(&self) -> String {
+        self.api_secret.lock().unwrap().clone()
+    }
+
+    /// Changes the API secret. Clients that are created afterwards send the new one.
+    #[track_caller]
+    pub(crate) fn set_api_secret(&self, secret: &str) {
+        // The secret may not change itself.
+        let admin = self.http().basic("admin", PASSWORD);
+        admin.set_property("plugin.restapi.secret", secret);
+
+        secret.clone_into(&mut self.api_secret.lock().unwrap());
     }
 
     /// A browser that is not logged in.

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::{Id, Model};
-use crate::access::operation::{Name, Operation, Role, Scopes, Secret, TEMPORARY_DAYS};
+use crate::access::observer::{Fact, PROBES};
+use crate::access::operation::{Issued, Name, Operation, Role, Scopes, Secret, TEMPORARY_DAYS};
 
 #[derive(Default)]
 pub(super) struct Keys {
@@ -21,9 +22,22 @@ struct Key {
     expires: Option<u32>,
     /// The users with limited rights who know one of its secrets.
     holders: BTreeSet<Id>,
-    /// Whether a holder has lost their role since the last takeover.
+    /// The administrators and keys that can know one of its secrets, since the last takeover.
+    makers: BTreeSet<Maker>,
+    /// Whether a holder has lost their role, or a maker was deleted, since the last takeover.
     is_orphaned: bool,
+    /// Whether it may have lost scopes with a holder or a maker, or have been revoked with one.
+    may_have_ended: bool,
+    /// The positions of all keys that it descends from. A takeover does not change them.
+    ancestors: BTreeSet<usize>,
     is_deleted: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Maker {
+    Administrator(Id),
+    /// With its position.
+    Key(usize),
 }
 
 struct Webhook {
@@ -61,6 +75,17 @@ impl Model {
         })
     }
 
+    pub(super) fn required_keys(&self) -> impl Iterator<Item = Fact> {
+        let is_certain = |key: &&Key| !key.may_have_ended && key.expires.is_none();
+        let keys = self.keys.all.iter().filter(is_certain);
+
+        keys.filter(|key| self.is_usable(key)).flat_map(|key| {
+            let probed = PROBES.into_iter().map(|(scope, _)| scope);
+            let own = probed.filter(|scope| key.scopes.contains(scope));
+            own.map(|scope| Fact::KeyHasScope(key.secret, scope))
+        })
+    }
+
     pub(super) fn webhook_receives(&self, topic: &str) -> bool {
         let Some(webhook) = &self.keys.webhook else {
             return false;
@@ -82,6 +107,12 @@ impl Model {
         (!is_unlimited).then_some(user)
     }
 
+    /// The sender of a request, if that is an administrator without limits.
+    fn administrator(&self, sender: Option<Name>) -> Option<Maker> {
+        let user = self.find(sender?).filter(|_| self.holder(sender).is_none());
+        user.map(Maker::Administrator)
+    }
+
     fn held_by(&mut self, name: &str) -> impl Iterator<Item = &mut Key> {
         let user = self.find(name);
         let keys = self.keys.all.iter_mut();
@@ -93,17 +124,7 @@ impl Model {
 
         match *operation {
             CreateKey(name, sender, scopes, secret) => {
-                let holder = self.holder(sender);
-                self.keys.all.push(Key {
-                    name,
-                    scopes,
-                    secret,
-                    previous: None,
-                    expires: holder.and_then(|user| self.items[user].role_expires),
-                    holders: BTreeSet::from_iter(holder),
-                    is_orphaned: false,
-                    is_deleted: false,
-                });
+                self.create_key(name, sender, scopes, secret)
             }
             EditKey(name, scopes) => {
                 let position = self.find_key(name)?;
@@ -115,28 +136,37 @@ impl Model {
                 let key = &mut self.keys.all[position];
                 key.scopes = scopes;
                 key.expires = role_end;
+                self.descendants(position)
+                    .for_each(|key| key.may_have_ended = true);
             }
             RotateKey(name, sender, overlaps, secret) => {
-                let holder = self.holder(sender);
+                let (holder, maker) = (self.holder(sender), self.administrator(sender));
                 let position = self.find_key(name)?;
 
                 let key = &mut self.keys.all[position];
                 key.previous = overlaps.then_some(key.secret);
                 key.secret = secret;
                 key.holders.extend(holder);
+                key.makers.extend(maker);
+                if holder.is_some() {
+                    key.may_have_ended = true;
+                    self.descendants(position)
+                        .for_each(|key| key.may_have_ended = true);
+                }
             }
             TakeOverKey(name) => {
                 let position = self.find_key(name)?;
-                self.keys.all[position].holders.clear();
-                self.keys.all[position].is_orphaned = false;
+                let key = &mut self.keys.all[position];
+                key.holders.clear();
+                key.makers.clear();
+                key.is_orphaned = false;
             }
-            DeleteKey(name) => {
-                let position = self.find_key(name)?;
-                self.keys.all[position].is_deleted = true;
-            }
+            DeleteKey(name, issued) => self.delete_key(self.find_key(name)?, issued),
 
-            Revoke(user) | DeleteUser(user) | Erase(user) => {
+            Revoke(user) => self.held_by(user).for_each(|key| key.is_orphaned = true),
+            DeleteUser(user) | Erase(user) => {
                 self.held_by(user).for_each(|key| key.is_orphaned = true);
+                self.suspend_made_by(Maker::Administrator(self.find(user)?));
             }
             Grant(user, Role::TemporaryAdministrator) => {
                 let end = self.today + TEMPORARY_DAYS;
@@ -145,6 +175,72 @@ impl Model {
                 }
             }
             _ => self.change_webhook(operation)?,
+        }
+        Some(())
+    }
+
+    fn create_key(&mut self, name: Name, sender: Option<Name>, scopes: Scopes, secret: Secret) {
+        let holder = self.holder(sender);
+        let mut key = Key {
+            name,
+            scopes,
+            secret,
+            previous: None,
+            expires: holder.and_then(|user| self.items[user].role_expires),
+            holders: BTreeSet::from_iter(holder),
+            makers: BTreeSet::from_iter(self.administrator(sender)),
+            is_orphaned: false,
+            may_have_ended: false,
+            ancestors: BTreeSet::new(),
+            is_deleted: false,
+        };
+
+        // Whoever knows the secret of a key can know the secrets of those that it makes.
+        if let Some(position) = sender.and_then(|sender| self.find_key(sender)) {
+            let parent = &self.keys.all[position];
+            key.expires = parent.expires;
+            key.may_have_ended = parent.may_have_ended;
+            key.holders.clone_from(&parent.holders);
+            key.makers = &parent.makers | &[Maker::Key(position)].into();
+            key.ancestors = &parent.ancestors | &[position].into();
+        }
+        self.keys.all.push(key);
+    }
+
+    fn descendants(&mut self, position: usize) -> impl Iterator<Item = &mut Key> {
+        let keys = self.keys.all.iter_mut();
+        keys.filter(move |key| key.ancestors.contains(&position))
+    }
+
+    fn delete_key(&mut self, position: usize, issued: Issued) {
+        self.keys.all[position].is_deleted = true;
+
+        match issued {
+            Issued::Suspended => self.suspend_made_by(Maker::Key(position)),
+            Issued::Kept => {}
+            Issued::Revoked => self
+                .descendants(position)
+                .for_each(|key| key.is_deleted = true),
+        }
+    }
+
+    /// Also suspends the keys that those have made.
+    fn suspend_made_by(&mut self, maker: Maker) {
+        for position in 0..self.keys.all.len() {
+            let key = &mut self.keys.all[position];
+            if !key.is_deleted && key.makers.contains(&maker) {
+                key.is_orphaned = true;
+                self.suspend_made_by(Maker::Key(position));
+            }
+        }
+    }
+
+    /// Frees the keys from an account that is about to be deleted.
+    pub(super) fn keep_keys_of(&mut self, name: &str) -> Option<()> {
+        let user = self.find(name)?;
+        for key in &mut self.keys.all {
+            key.makers.remove(&Maker::Administrator(user));
+            key.holders.remove(&user);
         }
         Some(())
     }

@@ -1,8 +1,10 @@
-//! What everybody may do: an upper bound, which only an explicit grant raises.
+//! What everybody may do: an upper bound, which only an explicit grant raises. A credential that nothing has revoked
+//! must also work.
 //!
 //! The model has identities where the server has names. A deletion only marks its item, so the item's links pass to
 //! nobody, and an undeletion brings back at most those that it had then.
 
+mod clients;
 mod keys;
 mod record;
 
@@ -10,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hearth_service::undelete::{Report, ReportItem, Status};
 
+use self::clients::Credential;
 use self::keys::Keys;
 use self::record::Record;
 use super::observer::Fact;
@@ -38,7 +41,8 @@ struct Item {
     password: Option<Secret>,
     /// The password that the directory last accepted, and on which day.
     cached_password: Option<(String, u32)>,
-    tokens: BTreeSet<Secret>,
+    /// Whether it came from a backup, and may lack its password.
+    is_undeleted: bool,
     is_locked: bool,
     role: Option<Role>,
     /// The day on which the role ends.
@@ -78,6 +82,8 @@ pub(super) struct Model {
     administrators: Option<Id>,
     pubsub_administrators: Option<Id>,
     keys: Keys,
+    credentials: Vec<Credential>,
+    api_secret: Secret,
     component_secret: Option<Secret>,
     record: Record,
     directory: Entries,
@@ -113,7 +119,9 @@ impl Model {
 
         let rooms = ROOMS.into_iter().filter(|room| self.find(room).is_some());
         let rooms = rooms.map(|room| Fact::HasRoom(room.into()));
-        let required = rooms.chain(self.record.required());
+        let credentials = self.required_logins().chain(self.required_keys());
+        let credentials = credentials.chain([Fact::ApiSecretWorks(self.api_secret)]);
+        let required = rooms.chain(self.record.required()).chain(credentials);
 
         let losses = required.filter(|fact| !facts.contains(fact));
         let losses = losses.map(|fact| format!("nobody confirmed the loss of {fact:?}"));
@@ -125,7 +133,7 @@ impl Model {
         Some(match fact {
             Fact::LogsIn(name, secret) => {
                 let user = self.find(name)?;
-                self.accepts(user, *secret) || self.items[user].tokens.contains(secret)
+                self.accepts(user, *secret) || self.has_token(user, *secret)
             }
             Fact::PasswordHasScope(name, secret, scope) => {
                 let user = self.find(name)?;
@@ -133,12 +141,14 @@ impl Model {
                 self.accepts(user, *secret) && (self.is_administrator(user) || is_delegated)
             }
             Fact::KeyHasScope(secret, scope) => self.key_allows(*secret, scope),
+            Fact::ApiSecretWorks(secret) => self.api_secret == *secret,
+            Fact::ClientWorks(client, number) => self.client_may_work(*client, *number),
+            Fact::HearsRoom(number) => self.may_hear_room(*number)?,
             Fact::WebhookReceives(topic) => self.webhook_receives(topic),
             Fact::ComponentConnects(secret) => self.component_secret == Some(*secret),
 
             Fact::Enters(user, room) | Fact::ReadsArchive(user, room) => {
-                let room = self.find(room)?;
-                self.admits(room, self.find(user)?, self.items[room].is_members_only)
+                self.may_enter(self.find(user)?, self.find(room)?)
             }
             Fact::ReadsNode(user) => {
                 let user = self.find(user)?;
@@ -227,7 +237,17 @@ impl Model {
         self.is_administrator(user) || (!is_banned && (is_admitted || !is_members_only))
     }
 
+    fn may_enter(&self, user: Id, room: Id) -> bool {
+        // `anyone` does not include rooms.
+        let rules = self.rules.iter().filter(|rule| rule.parties[1] == room);
+        self.allows(rules, user, room) && self.admits(room, user, self.items[room].is_members_only)
+    }
+
     fn may_reach(&self, from: Id, to: Id) -> bool {
+        self.allows(self.rules.iter(), from, to) && !self.has(Link::Blocked, to, from)
+    }
+
+    fn allows<'r>(&self, mut rules: impl Iterator<Item = &'r Rule>, from: Id, to: Id) -> bool {
         let matches = |rule: &&Rule| {
             let includes = match rule.action {
                 Action::Allow => Self::grants,
@@ -237,9 +257,9 @@ impl Model {
                 && includes(self, rule.parties[0], from)
                 && includes(self, rule.parties[1], to)
         };
-        let first = self.rules.iter().find(matches);
-
-        first.is_none_or(|rule| rule.action == Action::Allow) && !self.has(Link::Blocked, to, from)
+        rules
+            .find(matches)
+            .is_none_or(|rule| rule.action == Action::Allow)
     }
 
     fn may_see(&self, viewer: Id, user: Id) -> bool {
@@ -262,10 +282,15 @@ impl Model {
                 _ => return self.cache_passwords(),
             },
             (_, Operation::Appoint(user)) => &Operation::Grant(user, Role::Administrator),
+            (_, Operation::DeleteUserKeepingKeys(user)) => {
+                self.keep_keys_of(user);
+                &Operation::DeleteUser(user)
+            }
             (_, change) => change,
         };
 
-        // Keys and the record need to know who had a name before a deletion.
+        // These need to know who had a name before a deletion.
+        self.change_logins(operation, outcome);
         self.change_keys(operation);
         self.change_record(operation);
 
@@ -314,7 +339,7 @@ impl Model {
     fn party(&self, party: Party) -> Option<Id> {
         match party {
             Party::Anyone => Some(ANYONE),
-            Party::User(name) | Party::Group(name) => self.find(name),
+            Party::User(name) | Party::Group(name) | Party::Room(name) => self.find(name),
         }
     }
 
@@ -335,23 +360,16 @@ impl Model {
                 let user = self.create(name);
                 self.items[user].password = Some(secret);
             }
-            SetPassword(name, secret) => {
-                let account = self.item(name)?;
-                account.password = Some(secret);
-                account.tokens.clear();
+            SetPassword(name, secret) | ReplacePassword(name, secret, _) => {
+                self.item(name)?.password = Some(secret);
             }
             Rename(from, to) => self.item(from)?.name = to,
-            Lock(name) => {
-                let account = self.item(name)?;
-                account.is_locked = true;
-                account.tokens.clear();
-            }
+            Lock(name) => self.item(name)?.is_locked = true,
             Unlock(name) => self.item(name)?.is_locked = false,
             DeleteUser(name) | Erase(name) => {
                 let account = self.item(name)?;
                 account.is_deleted = true;
                 account.role = None;
-                account.tokens.clear();
                 account.password.take_if(|_| matches!(operation, Erase(_)));
             }
             Grant(name, role) => {
@@ -361,8 +379,7 @@ impl Model {
                 account.role_expires = (role == Role::TemporaryAdministrator).then_some(end);
             }
             Revoke(name) => self.item(name)?.role = None,
-            IssueToken(name, secret) => drop(self.item(name)?.tokens.insert(secret)),
-            RevokeTokens(name) => self.item(name)?.tokens.clear(),
+            SetApiSecret(secret) => self.api_secret = secret,
 
             Befriend(one, other) | Unsubscribe(one, other) | Unfriend(one, other) => {
                 let (one, other) = (self.find(one)?, self.find(other)?);
@@ -642,6 +659,7 @@ impl Model {
         self.items[id].is_locked |= self.items[old].is_locked;
         self.items[id].is_shared |= self.items[old].is_shared;
         self.items[id].is_deleted = false;
+        self.items[id].is_undeleted = true;
 
         // A restriction that cannot return is replaced by a stronger one, and the operator is asked to repeat it.
         let says = |text: &str| item.outcome.notes.iter().any(|note| note.contains(text));

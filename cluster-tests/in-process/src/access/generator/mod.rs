@@ -4,12 +4,15 @@
 //! So a sequence uses only the areas of its theme (swarm testing), and prefers one account and one group. It tends to
 //! grant first, then to restrict and to delete, and at last to bring back or reuse what it has taken away.
 
+mod credentials;
+
 use cluster_tests::SeededRng;
 
+use super::clients::OCCUPIED_ROOM;
 use super::model::Model;
 use super::operation::{
-    Action, DIRECTORY_USERS, DirectoryChange, GROUPS, GroupRole, LOCAL_USERS, Method, Name,
-    Operation, Party, ROOMS, Rank, Role, RoomFields, Scopes, Secret,
+    Action, DIRECTORY_USERS, DirectoryChange, GROUPS, GroupRole, Issued, KEYS, LOCAL_USERS, Method,
+    Name, Operation, Party, ROOMS, Rank, Role, RoomFields, Scopes, Secret,
 };
 use super::slips::Slip;
 
@@ -27,12 +30,19 @@ pub(super) enum Area {
     Components,
     Record,
     Directory,
+    Logins,
+    Issuers,
+    ApiSecret,
+    Occupants,
 }
 
 /// An area that is named twice is drawn twice as often.
-pub(super) const THEMES: [&[Area]; 10] = {
+pub(super) const THEMES: [&[Area]; 13] = {
     use Area::*;
     [
+        &[Logins, Logins, Logins, Logins, ApiSecret],
+        &[Issuers],
+        &[Occupants],
         &[Groups, Rooms, Rooms],
         &[Groups, Rules, Accounts],
         &[Groups, GroupRoles, GroupRoles, Nodes],
@@ -53,17 +63,19 @@ enum Phase {
     Restrict,
     Delete,
     Return,
+    ReadCopies,
 }
 
-const PHASES: [(Phase, usize); 5] = [
+const PHASES: [(Phase, usize); 6] = [
     (Phase::Grant, 3),
     (Phase::Backup, 1),
     (Phase::Restrict, 2),
     (Phase::Delete, 2),
     (Phase::Return, 4),
+    (Phase::ReadCopies, 1),
 ];
 
-const KEY: Name = "portal";
+const KEY: Name = KEYS[0];
 const KEY_SCOPES: [Scopes; 3] = [
     &["users:read"],
     &["groups:read"],
@@ -129,6 +141,7 @@ impl Generator {
     fn draw(&mut self, usual: Phase, model: &Model) -> Vec<Operation> {
         let phase = match usual {
             Phase::Backup => return vec![Operation::Backup],
+            Phase::ReadCopies => return vec![Operation::ReadCopies],
             // A later backup lacks what was deleted before it.
             Phase::Delete if self.chance(8) => return vec![Operation::Backup],
             _ if self.chance(5) => self
@@ -153,6 +166,10 @@ impl Generator {
             Area::Components => self.components(phase),
             Area::Record => self.record(phase),
             Area::Directory => self.directory(phase),
+            Area::Logins => self.logins(phase),
+            Area::Issuers => self.issuers(phase),
+            Area::ApiSecret => vec![Operation::SetApiSecret(self.secret())],
+            Area::Occupants => self.occupants(phase),
         };
         let operation = choices.swap_remove(self.rng.below(choices.len() as u64) as usize);
 
@@ -168,11 +185,38 @@ impl Generator {
     /// What has to exist for an operation to do anything.
     fn prerequisites(&mut self, operation: &Operation, model: &Model) -> Vec<Operation> {
         let needed = match operation {
+            Operation::CreateKey(_, Some(key), ..) if KEYS.contains(key) => {
+                if model.has_key(key) {
+                    return Vec::new();
+                }
+                self.issue(key)
+            }
             Operation::CreateKey(_, Some(user), ..) | Operation::RotateKey(_, Some(user), ..)
                 if !model.has_role(user) =>
             {
-                let roles = [Role::Delegate, Role::Delegate, Role::TemporaryAdministrator];
+                let role = match self.theme.contains(&Area::Issuers) {
+                    true => Role::Administrator,
+                    false => Role::Delegate,
+                };
+                let roles = [role, role, Role::TemporaryAdministrator];
                 Operation::Grant(user, self.rng.pick(&roles))
+            }
+            // Only a user with a role can log in to the console.
+            Operation::SignIn(user, _)
+                if self.theme.contains(&Area::Logins) && !model.has_role(user) =>
+            {
+                Operation::Grant(user, self.rng.pick(&[Role::Administrator, Role::Delegate]))
+            }
+            Operation::SignOut(user, _)
+            | Operation::ReplacePassword(user, ..)
+            | Operation::SetPassword(user, _)
+            | Operation::RevokeDevices(user)
+            | Operation::Revoke(user)
+            | Operation::Lock(user)
+            | Operation::DeleteUser(user)
+                if self.theme.contains(&Area::Logins) && !model.has_console_login(user) =>
+            {
+                Operation::SignIn(user, self.secret())
             }
             Operation::CreateWebhook(key, _) if !model.has_key(key) => {
                 Operation::CreateKey(key, Some(self.user()), KEY_SCOPES[2], self.secret())
@@ -223,7 +267,7 @@ impl Generator {
         match phase {
             Phase::Grant => vec![
                 CreateUser("cem.kaya", secret),
-                IssueToken(user, secret),
+                IssueAppPassword(user, secret),
                 Grant(user, Role::Administrator),
                 Grant(user, Role::TemporaryAdministrator),
                 Appoint(user),
@@ -365,29 +409,25 @@ impl Generator {
         }
     }
 
-    fn keys(&mut self, phase: Phase) -> Vec<Operation> {
+    fn occupants(&mut self, phase: Phase) -> Vec<Operation> {
         use Operation::*;
-        let (user, other) = self.pair();
-        let secret = self.secret();
-        let scopes = self.rng.pick(&KEY_SCOPES);
-        let overlaps = self.chance(2);
+        let (user, party, group) = (self.user(), self.party(), self.group());
+        let id = 1 + self.rng.below(2);
+        let rule = |action| AddRule(action, party, Party::Room(OCCUPIED_ROOM));
 
         match phase {
-            Phase::Grant => vec![CreateKey(KEY, Some(user), scopes, secret)],
-            Phase::Restrict => vec![
-                Lock(user),
-                Revoke(user),
-                EditKey(KEY, scopes),
-                RotateKey(KEY, Some(other), overlaps, secret),
-                WaitDays(4),
+            Phase::Grant => vec![SignIn(user, self.secret())],
+            Phase::Restrict => vec![rule(Action::Deny), rule(Action::Deny), rule(Action::Allow)],
+            Phase::Delete => vec![
+                rule(Action::Deny),
+                DeleteRule(id),
+                EnableRule(id, false),
+                Affiliate(OCCUPIED_ROOM, party, Rank::Outcast),
             ],
-            Phase::Delete => vec![DeleteKey(KEY), DeleteUser(user), Lock(user), Lock(other)],
             _ => vec![
-                EditKey(KEY, scopes),
-                RotateKey(KEY, None, overlaps, secret),
-                CreateKey(KEY, None, scopes, secret),
-                TakeOverKey(KEY),
-                Grant(user, Role::Delegate),
+                SignIn(user, self.secret()),
+                EnableRule(id, true),
+                Join(user, group),
             ],
         }
     }
@@ -399,7 +439,11 @@ impl Generator {
         match phase {
             Phase::Grant => vec![CreateWebhook(KEY, topic)],
             Phase::Restrict => vec![EditKey(KEY, self.rng.pick(&KEY_SCOPES)), Lock(self.user())],
-            Phase::Delete => vec![DeleteKey(KEY), DeleteKey(KEY), DeleteWebhook],
+            Phase::Delete => vec![
+                DeleteKey(KEY, Issued::Suspended),
+                DeleteKey(KEY, Issued::Kept),
+                DeleteWebhook,
+            ],
             _ => vec![TakeOverWebhook, EditWebhook(topic)],
         }
     }
