@@ -124,7 +124,7 @@ impl Generator {
         };
 
         let slips = Slip::possible_in(&operation);
-        if slips.is_empty() || !self.chance(3) {
+        if slips.is_empty() || self.needs_long_chains() || !self.chance(3) {
             return Some(operation);
         }
 
@@ -174,7 +174,7 @@ impl Generator {
         let operation = choices.swap_remove(self.rng.below(choices.len() as u64) as usize);
 
         // Without its prerequisites, an operation names something that is missing, and that may be created later.
-        let mut operations = match self.chance(6) {
+        let mut operations = match !self.needs_long_chains() && self.chance(6) {
             true => Vec::new(),
             false => self.prerequisites(&operation, model),
         };
@@ -194,12 +194,11 @@ impl Generator {
             Operation::CreateKey(_, Some(user), ..) | Operation::RotateKey(_, Some(user), ..)
                 if !model.has_role(user) =>
             {
-                let role = match self.theme.contains(&Area::Issuers) {
-                    true => Role::Administrator,
-                    false => Role::Delegate,
+                let roles: &[Role] = match self.theme.contains(&Area::Issuers) {
+                    true => &[Role::Administrator],
+                    false => &[Role::Delegate, Role::Delegate, Role::TemporaryAdministrator],
                 };
-                let roles = [role, role, Role::TemporaryAdministrator];
-                Operation::Grant(user, self.rng.pick(&roles))
+                Operation::Grant(user, self.rng.pick(roles))
             }
             // Only a user with a role can log in to the console.
             Operation::SignIn(user, _)
@@ -416,8 +415,12 @@ impl Generator {
         let rule = |action| AddRule(action, party, Party::Room(OCCUPIED_ROOM));
 
         match phase {
-            Phase::Grant => vec![SignIn(user, self.secret())],
-            Phase::Restrict => vec![rule(Action::Deny), rule(Action::Deny), rule(Action::Allow)],
+            Phase::Grant => vec![
+                SignIn(user, self.secret()),
+                SignIn("ann.lee", self.secret()),
+                rule(Action::Allow),
+            ],
+            Phase::Restrict => vec![rule(Action::Deny)],
             Phase::Delete => vec![
                 rule(Action::Deny),
                 DeleteRule(id),
@@ -519,6 +522,14 @@ impl Generator {
             ],
         };
         changes.into_iter().map(Operation::Directory).collect()
+    }
+
+    /// Whether a fault takes so many operations that one refused request would usually hide it.
+    fn needs_long_chains(&self) -> bool {
+        matches!(
+            self.theme[0],
+            Area::Logins | Area::Issuers | Area::Occupants
+        )
     }
 
     fn uses_directory(&self) -> bool {
