@@ -276,11 +276,9 @@ impl Model {
 impl Model {
     pub(super) fn apply(&mut self, operation: &Operation, outcome: &Outcome) {
         let operation = match (operation, operation.change()) {
-            (Operation::Careless(slip, _), change) if slip.is_omission() => match *change {
-                // Openfire's `PUT` overwrites the members of a group.
-                Operation::SetMembers(group, _) => &Operation::SetMembers(group, Vec::new()),
-                _ => return self.cache_passwords(),
-            },
+            (Operation::Careless(slip, _), _) if slip.is_omission() => {
+                return self.cache_passwords();
+            }
             (_, Operation::Appoint(user)) => &Operation::Grant(user, Role::Administrator),
             (_, Operation::DeleteUserKeepingKeys(user)) => {
                 self.keep_keys_of(user);
