@@ -224,5 +224,12 @@ pub(super) fn remote_server(log: &mut Log) -> Option<()> {
         vec![(first, bounce)],
     )))?;
     log.add(federation::Command::Confirm((link(), u64::MAX)))?;
+
+    let directed = Box::new(Directed {
+        session: session(log, ANN),
+        to: jid(REMOTE),
+    });
+    log.add(federation::Command::AddDirected(directed.clone()))?;
+    log.add(federation::Command::RemoveDirected(directed))?;
     Some(())
 }
