@@ -10,14 +10,17 @@ use base64::engine::general_purpose::STANDARD;
 use hearth_base::addresses::{ClientAddress, PROXY_ADVICE};
 use hearth_base::telemetry::LogRateLimit;
 use hearth_http::LocalUser;
+use hearth_service::api_keys::{find_key, suspension};
 use hearth_service::login_gate::{Attempt, Claim, LoginRequest, Throttled};
 use hearth_service::oidc::JwtKey;
 use hearth_service::properties::API_AUTH;
 pub(crate) use hearth_service::properties::AuthKinds as Kinds;
 use hearth_service::{Caller, NamedKey, Operator, SECRET_HOLDER, Service};
 use hearth_state::State;
+use hearth_state::keys::Key;
 
 use crate::error::{ApiError, ErrorKind, Result};
+use crate::request::warning_value;
 
 /// The name of the API in the audit log.
 pub(crate) const VIA: &str = "REST API";
@@ -47,7 +50,7 @@ pub(crate) fn local_caller(request: &HttpRequest) -> Result<Option<Caller>> {
 /// whether there is a list nor whether the credentials are right. The body is Openfire's, and stays as it is.
 pub(crate) fn advise_on_proxy(response: &mut HttpResponse, address: ClientAddress) {
     if address.is_behind_proxy()
-        && let Ok(warning) = HeaderValue::from_str(&format!("299 - \"{PROXY_ADVICE}\""))
+        && let Ok(warning) = HeaderValue::from_str(&warning_value(PROXY_ADVICE))
     {
         response.headers_mut().append(header::WARNING, warning);
     }
@@ -122,12 +125,16 @@ impl<'r> Credentials<'r> {
         Ok(Box::pin(service.oidc.verify_bearer(state, token.trim(), address)).await?)
     }
 
-    /// The API key, sent in place of the shared secret or a password, or after `Bearer`.
-    fn key(&self, service: &Service, state: &State, address: ClientAddress) -> Option<NamedKey> {
+    /// An API key is sent in place of the shared secret or a password, or after `Bearer`.
+    fn possible_keys(&self) -> impl Iterator<Item = &str> {
         let secret = self.bearer().unwrap_or(&self.header);
         let password = self.basic.as_ref().map(|(_, password)| password.as_str());
-        let mut offered = [Some(secret.trim()), password].into_iter().flatten();
-        offered.find_map(|offered| service.api_keys.verify_key(state, offered, address))
+        [Some(secret.trim()), password].into_iter().flatten()
+    }
+
+    fn key(&self, service: &Service, state: &State, address: ClientAddress) -> Option<NamedKey> {
+        self.possible_keys()
+            .find_map(|offered| service.api_keys.verify_key(state, offered, address))
     }
 
     /// The API key or the JWT that these are. Like other API keys, they work whichever kinds of credentials are
@@ -281,6 +288,17 @@ async fn retry_or_refuse<'a>(
         }
     }
 
+    // A script whose key was suspended keeps calling. It is not guessing, and must not get its network throttled.
+    let known_key = credentials
+        .possible_keys()
+        .find_map(|offered| find_key(state, offered));
+    if let (Some((name, key)), Ok(_)) = (known_key, &newest) {
+        if let Ok(attempt) = entered {
+            attempt.withdraw();
+        }
+        return Err(refuse_key(service, name, key, address, path).await);
+    }
+
     let throttled = match entered {
         Ok(attempt) => attempt.fail().await,
         Err(throttled) => Some(throttled),
@@ -292,6 +310,31 @@ async fn retry_or_refuse<'a>(
         (None, Ok(_)) => ErrorKind::Unauthorized.about(path),
         (None, Err(unavailable)) => ApiError::from(unavailable).at(path),
     })
+}
+
+/// Audits why a key with the right secret cannot be used. The client does not learn that it would work at another address.
+async fn refuse_key(
+    service: &Service,
+    name: &str,
+    key: &Key,
+    address: ClientAddress,
+    path: &str,
+) -> ApiError {
+    let suspension = suspension(name, key);
+    let reason = suspension
+        .as_deref()
+        .unwrap_or("the key is not allowed from this address");
+    let request = LoginRequest::new(Claim::Nobody, address, VIA);
+    service
+        .login_gate
+        .record_key_denial(request, name, reason)
+        .await;
+
+    let error = ErrorKind::Unauthorized.about(path);
+    match suspension {
+        Some(text) => error.header("warning", warning_value(&text)),
+        None => error,
+    }
 }
 
 /// Checks the shared secret, or a username and password.

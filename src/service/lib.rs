@@ -13,6 +13,7 @@
 //! caller, error, audit_text    who calls, what can fail, and what the audit log says of it
 //! auth, login_gate             logins, lockouts and permissions; the throttle that all logins pass
 //! api_keys, devices            API keys; device tokens (XEP-0484)
+//! dependent_keys               the API keys that a deletion suspends
 //! login_tokens                 login tokens and app passwords
 //! certificates                 the cluster's TLS certificate; reloading and expiry of those in use
 //! users, groups, rosters       accounts, groups and rosters
@@ -64,6 +65,7 @@ pub mod components;
 mod conflicts;
 pub mod csv_import;
 mod date_time;
+pub mod dependent_keys;
 pub mod devices;
 pub mod domains;
 mod download;

@@ -193,11 +193,15 @@ pub(crate) fn is_token(password: &Secret) -> bool {
     random.is_some_and(|random| random.len() == 2 * RANDOM_BYTES)
 }
 
+/// Whether the token waits for the takeover of the API key that has issued it.
+pub fn is_suspended(state: &State, token: &LoginToken) -> bool {
+    state.rules().suspends_made_keys() && token.is_suspended(&state.keys)
+}
+
 /// The tokens with which the user can log in now.
 pub(crate) fn usable<'s>(state: &'s State, user: &Localpart) -> Vec<&'s LoginToken> {
-    let can_suspend = state.rules().suspends_made_keys();
     let tokens = state.login_tokens.of(user, Timestamp::now());
-    Vec::from_iter(tokens.filter(|token| !(can_suspend && token.is_suspended(&state.keys))))
+    Vec::from_iter(tokens.filter(|token| !is_suspended(state, token)))
 }
 
 /// The id of the user's valid token that this password is.

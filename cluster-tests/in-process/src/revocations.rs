@@ -95,10 +95,30 @@ fn the_app_passwords_of_a_suspended_key_wait_for_its_takeover() {
     node.openfire().delete("/users/mira").ok();
     assert_eq!(node.api().get("/keys/portal").ok()["paused"], true);
     assert!(node.try_log_in(&user, &password).is_none());
+    let tokens = node.api().get(&format!("/users/{user}/logins")).ok();
+    assert_eq!(tokens["logins"][0]["suspended"], true);
 
     node.api().post("/keys/portal/takeover", Value::Null).ok();
     assert!(works(&portal));
     assert!(node.try_log_in(&user, &password).is_some());
+}
+
+#[test]
+fn a_suspended_key_is_told_why_and_is_not_taken_for_a_guess() {
+    let node = TestNode::configured("[throttle]\nper_address = 3");
+    let portal = create_key(&node, &administrator(&node, "mira"), "portal");
+    node.openfire().delete("/users/mira").ok();
+
+    for _ in 0..5 {
+        let response = portal.get("/users");
+        let warning = response.header("warning").unwrap_or_default();
+        assert_eq!(response.status, 401);
+        assert!(warning.contains("hearth key takeover portal"), "{warning}");
+    }
+
+    let audit = node.openfire().get("/logs/security").ok().to_string();
+    let entry = "API key portal: the key is suspended";
+    assert_eq!(audit.matches(entry).count(), 1, "{audit}");
 }
 
 #[test]
@@ -115,9 +135,15 @@ fn the_console_names_the_keys_and_offers_to_keep_them() {
     assert_eq!(console.submit("keys", "end", &kept).status, 303);
     assert!(works(&child));
 
+    let mistyped = [("typed", "mirra"), ("keep-keys", "on"), ("messages", "on")];
+    let again = console.submit("user?name=mira&do=delete", "delete", &mistyped);
+    for field in ["keep-keys", "messages"] {
+        assert!(again.text().contains(&format!("name=\"{field}\" checked")));
+    }
+
     let deletion = [("do", "delete"), ("user", "mira"), ("sure", "yes")];
     let report = visible_text(&console.submit("users", "delete", &deletion).text());
-    assert!(report.contains("depended on it (child)"), "{report}");
+    assert!(report.contains("depend on it (child)"), "{report}");
     assert!(!works(&child));
 }
 

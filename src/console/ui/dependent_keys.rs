@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use hearth_base::scopes::Area;
 use hearth_service::Transition;
-use hearth_service::api_keys::{DependentKeys, suspension_notice};
+use hearth_service::dependent_keys::{DependentKeys, suspension_notice};
 use maud::{Markup, html};
 
 use super::confirm::FORM_ID;
@@ -25,7 +25,7 @@ pub(crate) fn question(call: &Call, dependents: &BTreeSet<String>, may_keep: boo
                 "."
             }
             @if may_keep && call.state.rules().suspends_made_keys() {
-                p { label.tick { input type="checkbox" name=(KEEP_FIELD) form=(FORM_ID); "Keep these keys working" } }
+                p { label.tick { input type="checkbox" name=(KEEP_FIELD) checked[call.form.has(KEEP_FIELD)] form=(FORM_ID); "Keep these keys working" } }
             }
         }
     }
@@ -38,5 +38,5 @@ pub(crate) fn choice(call: &Call) -> DependentKeys {
 /// A sentence about the keys that a change has suspended.
 pub(crate) fn notice(call: &Call, states: &Transition) -> Option<String> {
     let notice = suspension_notice(&call.caller(), &states.before, &states.after)?;
-    Some(format!("That has {}.", notice.replace('`', "")))
+    Some(format!("This {}.", notice.replace('`', "")))
 }

@@ -36,7 +36,7 @@ const AREAS: [(Area, &str); Area::ALL.len()] = [
     (Area::Audit, "Audit log"),
     (Area::Cluster, "Cluster"),
     (Area::Keys, "API keys and permissions"),
-    (Area::Backup, "Backups, which contain all secrets"),
+    (Area::Backup, "Backups, which contain all data"),
     (Area::Privacy, "Personal data (export and erasure)"),
 ];
 

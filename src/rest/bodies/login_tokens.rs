@@ -51,4 +51,6 @@ pub(crate) struct LoginToken {
     pub expires: DateTime,
     /// The full JIDs of the sessions that have logged in with it.
     pub sessions: Vec<String>,
+    /// Whether it opens no new session, because the API key that has issued it is suspended.
+    pub suspended: bool,
 }

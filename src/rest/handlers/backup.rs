@@ -7,8 +7,8 @@ use super::prelude::*;
 
 /// Download a full backup of the cluster.
 ///
-/// Returns a file for `hearth restore`. **It contains all secrets.** An interrupted download is unusable, which `hearth
-/// backup verify` detects.
+/// Returns a file for `hearth restore`. **It contains all data, and the secrets that a node needs in plain text.**
+/// An interrupted download is unusable, which `hearth backup verify` detects.
 #[endpoint(GET "/hearth/v1/backup", BACKUP)]
 async fn read(call: &Call) -> Result<Download> {
     let backup = &call.service.backup;
@@ -18,7 +18,7 @@ async fn read(call: &Call) -> Result<Download> {
 /// Export all accounts, groups and rooms for another server.
 ///
 /// Exports everything that another server can use, in the XEP-0227 format: accounts with their SCRAM credentials,
-/// rosters, vCards, private storage, PEP nodes, blocklists and messages. **The file contains all secrets.** XEP-0227
+/// rosters, vCards, private storage, PEP nodes, blocklists and messages. **The file contains the passwords of rooms.** XEP-0227
 /// does not cover groups, rooms, federation rules and settings, so Hearth adds them in a `server` element in the
 /// namespace `urn:hearth:server:0`, each as a `json` element that holds one line for `POST /import`. API keys, external
 /// components, push registrations, the permissions of delegated administrators and the audit log are included only in

@@ -16,7 +16,7 @@ struct LogOptions {
 /// Read committed log entries.
 ///
 /// Used by `hearth backup follow`. Returns about 2 MiB at most, in a binary format that is private to that command.
-/// **The entries contain all secrets.**
+/// **The entries contain all data, and the secrets that a node needs in plain text.**
 ///
 /// # Errors
 /// - `IllegalArgument`: `after` is not a position.

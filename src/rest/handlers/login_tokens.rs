@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use hearth_base::clock::Timestamp;
-use hearth_service::login_tokens::TokenRequest;
+use hearth_service::login_tokens::{TokenRequest, is_suspended};
 
 use super::prelude::*;
 use crate::bodies::DateTime;
@@ -38,6 +38,7 @@ async fn list(call: &Call, Path(user): Path<LocalUser>) -> Result<JsonListing<Lo
             issued_by: token.provenance.as_ref().map(|one| one.issuer.name.clone()),
             expires: DateTime(token.expires),
             sessions: sessions.map(|session| session.jid.to_string()).collect(),
+            suspended: is_suspended(&state, token),
         }
     });
     let logins = logins.collect();

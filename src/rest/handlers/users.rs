@@ -7,7 +7,7 @@ use std::sync::Arc;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
 use hearth_service::Invalid;
-use hearth_service::api_keys::DependentKeys;
+use hearth_service::dependent_keys::DependentKeys;
 use hearth_service::users::Account;
 use hearth_state::users::User as Stored;
 

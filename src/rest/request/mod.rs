@@ -33,6 +33,7 @@ pub(crate) use reply::{Accepted, Created, Done, Encoded, EncodedJson, Reply, Str
 use rows::{PageRange, Rows};
 use serde::Serialize;
 use serde_json::json;
+pub(crate) use warnings::warning_value;
 
 use crate::entities::{BadBody, Format, Limits};
 use crate::error::Result;

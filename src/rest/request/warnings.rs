@@ -2,7 +2,7 @@
 
 use hearth_base::jid::Localpart;
 use hearth_base::scopes::Area;
-use hearth_service::api_keys::suspension_notice;
+use hearth_service::dependent_keys::suspension_notice;
 use hearth_service::names::{Directory, Named, StoredNames};
 use hearth_state::State;
 
@@ -13,14 +13,18 @@ const WARNING_MAX_CHARS: usize = 400;
 /// How many names a warning lists.
 const NAMES_MAX: usize = 5;
 
-impl Headers {
-    /// The header has the form of RFC 7234 §5.5, which the Kubernetes API uses for the same purpose.
-    pub(crate) fn warn(&self, text: &str) {
-        let printable = text.chars().filter(|c| !c.is_control());
-        let text = String::from_iter(printable.take(WARNING_MAX_CHARS));
+/// A `Warning` header in the form of RFC 7234 §5.5, which the Kubernetes API uses for the same purpose.
+pub(crate) fn warning_value(text: &str) -> String {
+    let printable = text.chars().filter(|c| !c.is_control());
+    let text = String::from_iter(printable.take(WARNING_MAX_CHARS));
 
-        let quoted = text.replace('\\', r"\\").replace('"', r#"\""#);
-        self.add("warning", format!("299 - \"{quoted}\""));
+    let quoted = text.replace('\\', r"\\").replace('"', r#"\""#);
+    format!("299 - \"{quoted}\"")
+}
+
+impl Headers {
+    pub(crate) fn warn(&self, text: &str) {
+        self.add("warning", warning_value(text));
     }
 }
 
@@ -29,7 +33,7 @@ impl Call {
     pub(crate) fn warn_of_suspended_keys(&self, before: &State) {
         let after = self.service.local_for(&self.caller);
         if let Some(notice) = suspension_notice(&self.caller, before, &after) {
-            self.headers.warn(&notice);
+            self.headers.warn(&format!("this {notice}"));
         }
     }
 

@@ -1,6 +1,5 @@
 //! API keys: scoped, expiring secrets that grant a subset of the administrator permissions.
 
-mod dependents;
 mod usage;
 
 use std::sync::Arc;
@@ -16,13 +15,12 @@ use hearth_state::keys::{Command as Change, Digest, JwtBinding, Key, NewJwtKey};
 use hearth_state::permissions::Permissions;
 use hearth_state::{Authority, Command, Refusal, State};
 
-pub(crate) use self::dependents::deletion_obstacle;
-pub use self::dependents::{DependentKeys, suspension_notice};
 use crate::Backend;
 use crate::NamedKey;
 use crate::auth::permissions::{check, describe};
 use crate::backend::Request;
 use crate::backend::external_keys::NewCredential;
+use crate::dependent_keys::DependentKeys;
 use crate::properties::checks;
 use crate::{AuditText, Caller, Invalid, ServiceError, oidc_settings};
 
@@ -245,10 +243,8 @@ impl ApiKeyManager {
         offered: &str,
         from: ClientAddress,
     ) -> Option<NamedKey> {
-        let (name, _) = offered.strip_prefix(PREFIX)?.split_once('_')?;
-        let (key, now) = (state.keys.get(name)?, Timestamp::now());
-        let is_accepted = !key.is_paused && key.accepts(&Digest::of(offered), now);
-        let is_valid = is_accepted && self.backend.allows_use(&key.permissions, from);
+        let (name, key) = find_key(state, offered)?;
+        let is_valid = !key.is_paused && self.backend.allows_use(&key.permissions, from);
         is_valid.then(|| (name.to_owned(), Arc::clone(key)))
     }
 
@@ -275,6 +271,14 @@ impl ApiKeyManager {
         secret
             .issued(|secret| key.is_some_and(|key| key.accepts(&Digest::of(secret.expose()), now)))
     }
+}
+
+/// The key that has this secret, whether or not it can be used.
+pub fn find_key<'a>(state: &'a State, offered: &'a str) -> Option<(&'a str, &'a Arc<Key>)> {
+    let (name, _) = offered.strip_prefix(PREFIX)?.split_once('_')?;
+    let key = state.keys.get(name)?;
+    key.accepts(&Digest::of(offered), Timestamp::now())
+        .then_some((name, key))
 }
 
 /// Says why a key cannot be used, and how to resume it.

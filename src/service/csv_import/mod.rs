@@ -22,9 +22,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{Caller, Invalid, ServiceError};
 use crate::Backend;
-use crate::api_keys::deletion_obstacle;
 use crate::auth::AuthManager;
 use crate::caller::CommandRecorder;
+use crate::dependent_keys::deletion_obstacle;
 use crate::groups::GroupManager;
 use crate::users::UserManager;
 

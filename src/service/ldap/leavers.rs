@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use hearth_base::jid::Localpart;
 use hearth_state::State;
 
-use crate::api_keys::deletion_obstacle;
+use crate::dependent_keys::deletion_obstacle;
 use crate::properties::LDAP_REMOVAL_DAYS;
 
 /// How many accounts the finding names.

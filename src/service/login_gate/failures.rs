@@ -50,8 +50,8 @@ struct AuditLimiter {
     count: u32,
     /// For each name, how many were omitted since its last one that was written.
     omitted: HashMap<String, u32>,
-    /// The accounts that were refused in the current window, although their credentials were right.
-    refused: HashSet<Localpart>,
+    /// The accounts and keys that were refused in the current window, although their credentials were right.
+    refused: HashSet<String>,
 }
 
 impl AuditLimiter {
@@ -72,9 +72,9 @@ impl AuditLimiter {
         }
     }
 
-    fn is_first_refusal(&mut self, user: &Localpart) -> bool {
+    fn is_first_refusal(&mut self, name: &str) -> bool {
         self.renew_window();
-        self.count < MAX_AUDITED_PER_MINUTE && self.refused.insert(user.clone())
+        self.count < MAX_AUDITED_PER_MINUTE && self.refused.insert(name.to_owned())
     }
 
     /// If this failure should be written, returns how many with the same name were omitted before it.
@@ -108,9 +108,9 @@ impl FailureLog {
         }
     }
 
-    /// Whether no other refusal of this account's right credentials was recorded within a minute.
-    pub(super) fn is_first_refusal(&self, user: &Localpart) -> bool {
-        self.limiter.lock().is_first_refusal(user)
+    /// Whether no other refusal of the right credentials of this account or key was recorded within a minute.
+    pub(super) fn is_first_refusal(&self, name: &str) -> bool {
+        self.limiter.lock().is_first_refusal(name)
     }
 
     pub(super) async fn record(&self, failure: Failure<'_>) {

@@ -229,6 +229,19 @@ impl LoginGate {
         self.failures.record(failure).await;
     }
 
+    /// Like [`Self::record_denial`], for an API key. No throttle limits these, so only one a minute is logged.
+    pub async fn record_key_denial(&self, request: LoginRequest<'_>, name: &str, reason: &str) {
+        let key = format!("API key {name}");
+        if self.failures.is_first_refusal(&key) {
+            let failure = Failure {
+                request: &request,
+                reason: Some(&format!("{key}: {reason}")),
+                is_first_in_window: true,
+            };
+            self.failures.record(failure).await;
+        }
+    }
+
     /// Counts and audits the refusal of something that cannot be guessed, such as a token.
     pub async fn record_refusal(&self, request: LoginRequest<'_>, reason: Option<&str>) {
         Attempt::new(self, request).fail_because(reason).await;

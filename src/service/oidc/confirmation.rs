@@ -154,9 +154,10 @@ impl OidcManager {
                 "you cannot confirm your own binding this way; enter your password after a single sign-on, or ask another administrator",
             ));
         }
-        if !(1..=MAX_SUBJECT_BYTES).contains(&subject.len()) || subject.contains(char::is_control) {
+        let is_clean = subject == subject.trim() && !subject.contains(char::is_control);
+        if !(1..=MAX_SUBJECT_BYTES).contains(&subject.len()) || !is_clean {
             return Err(invalid(format!(
-                "the subject must have 1 to {MAX_SUBJECT_BYTES} bytes, without control characters"
+                "the subject must have 1 to {MAX_SUBJECT_BYTES} bytes, without control characters or surrounding spaces"
             )));
         }
 

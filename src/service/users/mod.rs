@@ -24,10 +24,10 @@ use hearth_state::{Command, Refusal, State};
 
 use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;
-use crate::api_keys::DependentKeys;
 use crate::archive::ArchiveManager;
 use crate::audit::rename_text;
 use crate::backend::{Request, passwords};
+use crate::dependent_keys::DependentKeys;
 
 /// The maximum length of a username, in characters.
 pub(crate) const USERNAME_MAX: usize = 64;

@@ -51,8 +51,8 @@ fn row(call: &Call, name: &str, key: &Key) -> Markup {
             }
             td {
                 @match permissions.expires {
-                    _ if key.is_paused && key.by.is_some() => span.bad { "paused: the user is locked" },
-                    _ if key.is_paused => span.bad { "paused until it is taken over" },
+                    _ if key.is_paused && key.by.is_some() => span.bad { "suspended: the user is locked" },
+                    _ if key.is_paused => span.bad { "suspended until it is taken over" },
                     Some(end) if permissions.is_expired(Timestamp::now()) => span.bad { "expired " (last_day(end)) },
                     Some(end) => (last_day(end)),
                     None => "no expiry",

@@ -100,7 +100,7 @@ pub(super) async fn confirm(call: &Call, name: &Localpart) -> Result<PageContent
             input type="hidden" name="name" value=(name);
             label for="typed" { "Type " b { (shown(name)) } " to confirm" }
             input id="typed" name="typed" required autofocus autocomplete="off" autocapitalize="none" spellcheck="false";
-            @if call.may_send("user", "erase") { label.tick { input type="checkbox" name="messages"; "Also erase all messages that " (shown(name)) " sent to other users and to rooms" } }
+            @if call.may_send("user", "erase") { label.tick { input type="checkbox" name="messages" checked[call.form.has("messages")]; "Also erase all messages that " (shown(name)) " sent to other users and to rooms" } }
             (call.button("danger", &format!("Delete {}", shown(name)))) " "
             a.button href=(link("user", &[("name", name)])) { "Cancel" }
         }

@@ -2,6 +2,7 @@
 
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::Localpart;
+use hearth_service::login_tokens::is_suspended;
 use hearth_state::login_tokens::LoginToken;
 use hearth_state::users::User;
 use maud::{Markup, html};
@@ -47,7 +48,7 @@ fn row(call: &Call, name: &Localpart, token: &LoginToken, may_revoke: bool) -> M
         tr id=(call.row(format!("t{id}"))) {
             td { @if let Some(name) = token.name.as_deref() { (name) } @else { span.quiet { "login token " (id) } } }
             td { (time(token.created)) br; (issued_by(token.provenance.as_ref().map(|one| &one.issuer))) }
-            td { (time(token.expires)) }
+            td { (time(token.expires)) @if is_suspended(&call.state, token) { br; span.quiet { "Suspended with the API key that has issued it" } } }
             td { @if may_revoke { (call.action_button("user", "revoke-login", &fields, "Revoke")) } }
         }
     }

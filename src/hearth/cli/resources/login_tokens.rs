@@ -26,6 +26,7 @@ static VERBS: &[Verb] = &[
         ("EXPIRES", "expires"),
         ("SESSIONS", "sessions"),
         ("ISSUED BY", "issuedBy"),
+        ("SUSPENDED", "suspended"),
     ]),
     verb(
         "create",

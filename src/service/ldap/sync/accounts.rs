@@ -12,7 +12,7 @@ use hearth_state::{State, encoding};
 use super::writes::{is_up_to_date, lock_users, update_users};
 use super::{Phase, SyncRun, present_users};
 use crate::ServiceError;
-use crate::api_keys::deletion_obstacle;
+use crate::dependent_keys::deletion_obstacle;
 use crate::ldap::identity::Bindings;
 use crate::ldap::removal_guard::{baseline, is_mass_removal, is_mass_rename};
 use crate::ldap::warnings::Warnings;

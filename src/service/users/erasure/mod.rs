@@ -17,9 +17,9 @@ use tokio::sync::mpsc;
 use self::search::ErasureSearch;
 use super::UserManager;
 use crate::Backend;
-use crate::api_keys::DependentKeys;
 use crate::archive::ArchiveError;
 use crate::backend::Request;
+use crate::dependent_keys::DependentKeys;
 use crate::files::REMOVAL_BATCH_SIZE;
 use crate::{AuditText, Caller, ServiceError};
 

@@ -28,7 +28,7 @@ impl DependentKeys {
     }
 }
 
-/// Says which keys a change has suspended, and how to resume them.
+/// Says which keys a change suspends, and how to resume them. It begins with its verb, whose tense also suits a dry run.
 pub fn suspension_notice(caller: &Caller, before: &State, after: &State) -> Option<String> {
     let was_suspended = |name: &str| before.keys.get(name).is_some_and(|key| key.is_paused);
     let suspended = after
@@ -45,7 +45,7 @@ pub fn suspension_notice(caller: &Caller, before: &State, after: &State) -> Opti
         false => "see `hearth key list`".to_owned(),
     };
     Some(format!(
-        "suspended the API keys that depended on it ({keys}); an administrator can resume each with `hearth key takeover NAME`"
+        "suspends the API keys that depend on it ({keys}); an administrator can resume each with `hearth key takeover NAME`"
     ))
 }
 
