@@ -263,7 +263,7 @@ impl<'d> Dial<'d> {
             peer = self.encrypt(target).await?;
         }
 
-        let key = dialback::key(&self.service, link, &peer.id);
+        let key = dialback::key(self.service, link, &peer.id);
         let dialback = peer.dial_back(link, None, &key);
         match within(AUTHENTICATION_TIMEOUT, Step::Authentication, dialback).await {
             Ok(()) => Ok(self.accepted(peer, Authentication::Dialback)),
