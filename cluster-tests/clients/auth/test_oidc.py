@@ -12,7 +12,6 @@ import urllib.parse
 import pytest
 import requests
 
-from directory import identity
 from harness import npm
 from harness.browser import WebBrowser
 from harness.certificates import Authority
@@ -20,14 +19,15 @@ from harness.chat_api import bearer
 from harness.cli import run_cli
 from harness.cluster import start_cluster
 from harness.console import Fields, Visitor, audit, console_admits, stored, text
-from harness.directory import renew, use
+from harness.directory import company, renew, use
 from harness.faults.clock import Clock
 from harness.health import expect
 from harness.node import PASSWORD, Node, jid
 from harness.process import let_pass
 from harness.rest import create_user
+from harness.servers import slapd as directory
 from harness.servers.identity_provider import AUDIENCE, CLIENT_SECRET, Provider
-from harness.servers.slapd import OPEN
+from harness.servers.slapd import OPEN, entry
 from harness.waiting import TIMEOUT, eventually
 from harness.xmpp.client import Client, logged_in
 
@@ -35,8 +35,6 @@ pytestmark = pytest.mark.needs("npm")
 
 
 CLOCK_SKEW = 30
-
-slapd = identity.slapd
 
 
 @pytest.fixture(scope="module")
@@ -228,7 +226,12 @@ def test_a_later_role_needs_a_confirmation_which_the_page_explains(nodes, provid
 
 
 @pytest.mark.needs("slapd")
-def test_the_directorys_password_confirms_a_binding_in_the_previous_format_too(modules, authority, slapd, cleanup):
+def test_the_directorys_password_confirms_a_binding_in_the_previous_format_too(modules, authority, cleanup):
+    slapd = directory.start()
+    cleanup.callback(slapd.stop)
+    ann = entry(f"cn=ann,{OPEN}", objectClass="inetOrgPerson", cn="ann", sn="X", uid="ann", userPassword="pass of ann")
+    slapd.modify(OPEN, "\n".join([company(OPEN), ann]))
+
     node = Node(f'[oidc]\nca = "{authority.root.cert}"\n[directory]\nca = "{slapd.certificate}"\n[cluster]\nformat = 7\n').serving()
     cleanup.callback(node.kill)
     use(node, dict(reversed(slapd.settings(OPEN).items())))
