@@ -239,8 +239,13 @@ impl<R: Replica> RaftNode<R> {
             task.abort();
         }
 
-        let index = self.inner.index.clone();
-        let _ = tokio::task::spawn_blocking(move || index.close()).await; // the index can be rebuilt
+        // Raft does not wait for its snapshot builder.
+        let (snapshots, index) = (Arc::clone(&self.inner.snapshots), self.inner.index.clone());
+        let close = move || {
+            snapshots.close();
+            index.close();
+        };
+        let _ = tokio::task::spawn_blocking(close).await; // the index can be rebuilt
         let written = self.inner.writer.stop().await;
         self.inner.tracker.close();
 

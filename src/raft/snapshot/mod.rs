@@ -184,6 +184,7 @@ struct State {
     damaged: Vec<(PathBuf, String)>,
     /// A counter for temporary file names.
     last_number: u64,
+    is_closed: bool,
 }
 
 impl SnapshotStore {
@@ -271,6 +272,13 @@ impl SnapshotStore {
             .map_or(Ok(()), |newest| self.delete_older_than(&newest.file.path))
     }
 
+    /// Waits for a copy, and keeps a snapshot that is still being written from being published. The directory's next
+    /// owner uses the same temporary names.
+    pub(crate) fn close(&self) {
+        let _copying = self.copying.lock();
+        self.state().is_closed = true;
+    }
+
     /// The newest snapshot.
     pub fn newest(&self) -> Option<StoredSnapshot> {
         self.state().newest.clone()
@@ -330,7 +338,7 @@ impl SnapshotStore {
     /// # Errors
     /// The disk failed.
     pub fn publish(&self, snapshot: UnpublishedSnapshot) -> io::Result<StoredSnapshot> {
-        let mut state = self.state();
+        let mut state = self.open_state()?;
         let UnpublishedSnapshot { meta, path } = snapshot;
         if state
             .newest
@@ -358,11 +366,10 @@ impl SnapshotStore {
     }
 
     fn create_temporary(&self) -> io::Result<(PathBuf, File)> {
-        let number = {
-            let mut state = self.state();
-            state.last_number += 1;
-            state.last_number
-        };
+        // The lock is held until the file exists, so that none is created after the store is closed.
+        let mut state = self.open_state()?;
+        state.last_number += 1;
+        let number = state.last_number;
 
         // An operator's cleanup job may have deleted the directory.
         if !self.dir.try_exists()? {
@@ -399,6 +406,14 @@ impl SnapshotStore {
 
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock()
+    }
+
+    fn open_state(&self) -> io::Result<MutexGuard<'_, State>> {
+        let state = self.state();
+        match state.is_closed {
+            true => Err(io::Error::other("the node has stopped")),
+            false => Ok(state),
+        }
     }
 }
 
@@ -456,6 +471,24 @@ mod tests {
             last_log_id: Some(LogId { leader_id, index }),
             ..SnapshotMeta::default()
         }
+    }
+
+    #[test]
+    fn a_closed_store_leaves_the_files_of_its_successor_alone() {
+        let dir = tempfile::tempdir().unwrap();
+        let write = |store: &SnapshotStore, index| store.write(&meta(index), std::iter::empty());
+
+        let old = SnapshotStore::open(dir.path()).unwrap();
+        let late = write(&old, 5).unwrap();
+        old.close();
+
+        let new = SnapshotStore::open(dir.path()).unwrap();
+        new.delete_leftovers().unwrap();
+        let unpublished = write(&new, 7).unwrap();
+
+        assert!(old.publish(late).is_err());
+        assert!(write(&old, 6).is_err());
+        assert_eq!(new.publish(unpublished).unwrap().meta, meta(7));
     }
 
     #[test]
