@@ -307,8 +307,9 @@ fn the_examples_of_the_openapi_documents_work() {
         // A private key cannot be an example. `test_tls.py` covers both.
         "put /certificate",
         "delete /certificate",
-        // This node has no directory.
+        // This node has no directory and no identity provider.
         "post /directory/renewal",
+        "put /oidc/bindings/{username}",
         // A job would keep writing during the dry runs of other requests.
         "post /jobs",
         "get /jobs/{job}",
