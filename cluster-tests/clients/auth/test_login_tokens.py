@@ -145,7 +145,7 @@ def test_a_token_has_the_requested_or_the_default_lifetime(node, user, body, sec
     before = time.time()
     token = request_token(node, user, body).json()
     (entry,) = listed(node, user)
-    assert entry.pop("issuedBy") == "REST API"
+    assert (entry.pop("issuedBy"), entry.pop("suspended")) == ("REST API", False)
     assert entry == {"id": token["id"], "name": (body or {}).get("name"), "created": entry["created"], "expires": token["expires"], "sessions": []}
     assert before - 1 <= timestamp(entry["created"]) <= time.time() + 1
     assert timestamp(entry["expires"]) - timestamp(entry["created"]) == pytest.approx(seconds, abs=0.001)
@@ -361,7 +361,7 @@ def test_the_command_line_issues_lists_and_revokes(node, user):
     entries = listed(node, user)
     assert [(one["name"], round(timestamp(one["expires"]) - timestamp(one["created"]))) for one in entries] == [(None, 90), ("phone", 365 * DAY)]
     header, *rows = (line.split() for line in login_token("list", user).splitlines())
-    assert header == ["ID", "NAME", "CREATED", "EXPIRES", "SESSIONS", "ISSUED", "BY"]
+    assert header == ["ID", "NAME", "CREATED", "EXPIRES", "SESSIONS", "ISSUED", "BY", "SUSPENDED"]
     assert [row[0] for row in rows] == [str(one["id"]) for one in entries] and rows[1][1] == "phone"
     login_token("revoke", user, str(token["id"]))
     assert [plain(node, user, password) for password in (token["password"], app_password)] == ["not-authorized", "success"]
