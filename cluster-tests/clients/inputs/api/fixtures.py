@@ -72,6 +72,8 @@ FIXTURES: dict[str, Fixture] = {
     "PUT /certificate": Fixture(states.certificate, base={"?force": True, "chain": "$chain", "key": "$private_key"}),
     "GET /changes": Fixture(base={"?after": "$changes"}, forms=(STREAM,), samples={"?after": ["$later_changes"]}),
     "/cluster/drain": Fixture(states.undrained, "/cluster/nodes?fields=maintenance,draining"),
+    # The status of the cluster has measurements, which can change and change back between two calls.
+    "/cluster/time/confirmation": Fixture(read="/cluster/retention"),
     "/cluster/compact": Fixture(base={"?index": 1}),
     "/cluster/scrub": Fixture(base={"?index": 1}),
     "GET /cluster/history": Fixture(
