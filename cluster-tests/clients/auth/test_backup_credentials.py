@@ -38,6 +38,10 @@ def log(node) -> bytes:
     return b"".join(answer.content for answer in answers)
 
 
+def files_with(node, text: str) -> list[str]:
+    return [str(path) for path in node.data.rglob("*") if path.is_file() and text.encode() in path.read_bytes()]
+
+
 class Issued:
     """A request that issues a credential, and can be retried."""
 
@@ -107,6 +111,7 @@ def test_a_new_cluster_stores_no_credential(cleanup):
     assert not any(one.follows_from(data) for one in issued)
     assert not token_follows_from(data, phone)
     assert (node.data / "external-key").read_bytes() not in data
+    assert not files_with(node, SECRET)
 
     stored = re.search(rb"\$pbkdf2-sha256\$\d+\$\w{32}\$\w{64}", data)[0].decode()
     assert node.api("GET", "/users", headers={"Authorization": stored}).status_code == 401
@@ -150,6 +155,7 @@ def test_credentials_work_at_every_node_while_the_cluster_secret_is_changed(clea
         cleanup.callback(node.kill)
     create_user(nodes[0], "ann")
     assert SECRET.encode() not in backup(nodes[0]) + log(nodes[0])
+    assert [files_with(node, SECRET) for node in nodes] == [[], []]
     phone, forgotten = logged_in(nodes[0], "ann"), logged_in(nodes[0], "ann")
 
     def restart(node, own, accepted=None):

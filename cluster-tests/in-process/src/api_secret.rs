@@ -20,11 +20,12 @@ fn log_contains(node: &TestNode, text: &str) -> bool {
 
     // The cluster's id follows the magic bytes and its length.
     let cluster = data_encoding::HEXLOWER.encode(&get("").body[9..25]);
-    let mut logs = (0..10).map(|index| get(&format!("?after={cluster}:{index}")));
+    let log = get(&format!("?after={cluster}:0"));
 
-    // A new node writes its first entries in the oldest format, and withholds the one with the secret.
-    let log = logs.find(|log| log.status == 200).unwrap().body;
-    log.windows(text.len())
+    // The endpoint would withhold an entry of an older format that has the secret.
+    assert_eq!(log.status, 200);
+    log.body
+        .windows(text.len())
         .any(|bytes| bytes == text.as_bytes())
 }
 

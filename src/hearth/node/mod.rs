@@ -18,6 +18,7 @@ use bootstrap::domain;
 use futures_util::future::LocalBoxFuture;
 use hearth_actors::{Actors, FatalError, Transitions, Views};
 use hearth_base::config::Config;
+use hearth_base::formats;
 use hearth_base::secrets::Secret;
 use hearth_base::worker::Workers;
 use hearth_cluster::{Cluster, Gauges, LocalNode, OpenraftGroup, Proposer, Reads};
@@ -31,6 +32,7 @@ use hearth_rest::server::Server;
 use hearth_rest::server::startup::StartupServer;
 use hearth_service::cluster::health::Readiness;
 use hearth_service::{Backend, ExternalKeys, Hasher, Service, ServiceError, UnlistedProxies};
+use hearth_state::State;
 use hearth_xmpp::{ListenError, Listeners, Xmpp, XmppError};
 pub(crate) use join::cluster_credentials;
 use tokio::task::JoinHandle;
@@ -448,11 +450,35 @@ async fn create_service(
     external_keys: ExternalKeys,
 ) -> Result<Arc<Service>, StartError> {
     let is_founder = raft.identity().node_id == hearth_raft::BOOTSTRAP_NODE_ID;
+    let waiting = Waiting {
+        raft,
+        cluster,
+        views: &views,
+    };
     if !is_founder {
-        wait_for_bootstrap(raft, cluster, &views, config.cluster.advertised()).await?;
+        let advertised = config.cluster.advertised().unwrap_or_default();
+        let what = format!("log replication; the leader must be able to reach {advertised}");
+        waiting.until(domain::is_initialized, &what).await?;
     }
 
     let domain = domain::resolve(config.domain.as_ref(), &views.load())?;
+
+    // A clustered node announces itself in the background, from `Cluster::start`.
+    if config.cluster.listen.is_none() {
+        cluster
+            .announce_standalone()
+            .await
+            .map_err(|error| StartError::Bootstrap(format!("{error:?}")))?;
+    }
+
+    // A new store has the oldest format, in which the log would get the API secret in clear text.
+    let is_new = is_founder && !domain::is_initialized(&views.load());
+    if is_new && config.cluster.newest_format() > formats::OLDEST {
+        let is_raised = |state: &State| state.nodes.format() > formats::OLDEST;
+        let what = "the other members to report their store formats";
+        waiting.until(is_raised, what).await?;
+    }
+
     let backend = Backend {
         proposer: Proposer::new(cluster.group().clone(), views.clone()),
         reads: Reads::new(cluster.group().clone(), views),
@@ -471,42 +497,37 @@ async fn create_service(
         config: Arc::new(config),
     };
 
-    if is_founder && !domain::is_initialized(&backend.reads.local()) {
+    if is_new {
         // A proposal waits only a limited time for the first contact with a majority.
         cluster.group().lease().acquired().await;
         bootstrap::initialize(&backend, options).await?;
-    }
-
-    // A clustered node announces itself in the background, from `Cluster::start`.
-    if backend.config.cluster.listen.is_none() {
-        cluster
-            .announce_standalone()
-            .await
-            .map_err(|error| StartError::Bootstrap(format!("{error:?}")))?;
     }
 
     let certificates = NodeCertificates::load(&backend.config, &backend.domain)?;
     Ok(Arc::new(Service::new(backend, certificates)?))
 }
 
-/// Waits until this node has replicated the bootstrap entries of the cluster's first node.
-async fn wait_for_bootstrap(
-    raft: &hearth_raft::Node,
-    cluster: &Cluster,
-    views: &Views,
-    advertised: Option<String>,
-) -> Result<(), StartError> {
-    let advertised = advertised.unwrap_or_default();
-    let mut applied = 0;
-    while !domain::is_initialized(&views.load()) {
-        tokio::select! {
-            reason = raft.stopped() => return Err(StartError::Bootstrap(reason)),
-            reason = cluster.stopped() => return Err(StartError::Join(reason)),
-            () = raft.progress().wait(applied + 1) => applied = raft.progress().applied(),
-            () = sleep(WAIT_LOG_INTERVAL) => tracing::info!(applied, advertised, "waiting for log replication; the leader must be able to reach this node's advertised address"),
+/// A starting node that needs log entries which it does not write itself.
+struct Waiting<'a> {
+    raft: &'a hearth_raft::Node,
+    cluster: &'a Cluster,
+    views: &'a Views,
+}
+
+impl Waiting<'_> {
+    async fn until(&self, is_done: impl Fn(&State) -> bool, what: &str) -> Result<(), StartError> {
+        let progress = self.raft.progress();
+        let mut applied = 0;
+        while !is_done(&self.views.load()) {
+            tokio::select! {
+                reason = self.raft.stopped() => return Err(StartError::Bootstrap(reason)),
+                reason = self.cluster.stopped() => return Err(StartError::Join(reason)),
+                () = progress.wait(applied + 1) => applied = progress.applied(),
+                () = sleep(WAIT_LOG_INTERVAL) => tracing::info!(applied, "waiting for {what}"),
+            }
         }
+        Ok(())
     }
-    Ok(())
 }
 
 /// Records a restore or a recovery in the log before anybody is served, so that no id of the lost
