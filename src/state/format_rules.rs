@@ -407,6 +407,8 @@ since! {
     signs_out_everywhere,
     /// Single sign-on takes an account with a role only if its password or an administrator has confirmed the binding.
     confirms_bindings,
+    /// A new administrator of the chat or PubSub service loses their login tokens.
+    revokes_tokens_of_service_admins,
     /// The audit log also hides the values of properties whose keys end in `token`, `apiKey` and the like.
     hides_credential_properties,
     /// An occupant whom a communication rule denies their room is removed, and a join is checked when it is applied.

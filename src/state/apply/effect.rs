@@ -71,7 +71,7 @@ pub enum Effect {
         before: Vec<BareJid>,
         after: Vec<BareJid>,
     },
-    /// A user has become a limited administrator.
+    /// A user has become a limited administrator, or one of the chat or PubSub service.
     AdminAppointed(Localpart),
     /// A user is no longer a delegated or limited administrator.
     DelegationRevoked(Localpart),

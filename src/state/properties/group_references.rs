@@ -5,20 +5,36 @@ use hearth_base::jid::{BareJid, Domain};
 use hearth_base::userref::{Reference, reference};
 
 use super::account_references::entries;
-use super::{ADMIN_GROUP, JID_LISTS, MUC_SYSADMINS, PUBSUB_SYSADMINS, Properties};
+use super::{ADMIN_GROUP, JID_LISTS, Properties};
 use crate::{Context, Event, Output};
 
 impl Properties {
     /// Whether the members of a group administer the server or one of its services.
     pub fn is_privileged_group(&self, group: &str) -> bool {
-        self.is_admin_group(group)
-            || entries(&self.service_admins()).any(|entry| names_group(entry, group))
+        self.is_admin_group(group) || self.is_service_admin_group(group)
     }
 
-    /// The users and groups that administer the chat services or the PubSub service, separated by commas.
-    pub(crate) fn service_admins(&self) -> String {
-        let lists = [MUC_SYSADMINS, PUBSUB_SYSADMINS].map(|key| self.value(key));
-        lists.map(Option::unwrap_or_default).join(",")
+    pub(super) fn follow_members(
+        &mut self,
+        cx: &Context,
+        name: &str,
+        joined: Vec<BareJid>,
+        left: &[BareJid],
+    ) -> Output {
+        let mut output = Output {
+            effects: self.appoint_members(cx, name, &joined),
+            ..Output::default()
+        };
+
+        if cx.rules().has_admin_group() && self.value(ADMIN_GROUP) == Some(name) {
+            output.append(self.update_admin_group(cx, |group| {
+                for jid in left {
+                    group.remove(jid);
+                }
+                group.extend(joined);
+            }));
+        }
+        output
     }
 
     pub(super) fn rename_group(
@@ -30,7 +46,10 @@ impl Properties {
     ) -> Output {
         // The property can name a group before it exists.
         let becomes_admin_group = self.value(ADMIN_GROUP) == Some(to);
+        let appointed = self.appoint_members(cx, to, &members);
+
         let mut output = self.replace_group(cx, from, Some(to));
+        output.effects.extend(appointed);
         if becomes_admin_group {
             output.append(self.update_admin_group(cx, |group| group.extend(members)));
         }

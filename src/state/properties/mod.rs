@@ -13,6 +13,7 @@ mod group_references;
 mod key_filter;
 mod legacy_formats;
 mod secret_names;
+mod service_admins;
 mod shared_secret;
 #[cfg(test)]
 mod tests;
@@ -408,21 +409,27 @@ impl Collection for Properties {
     type Command = Command;
 
     fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
+        let groups = |key: &str, value: Option<&String>| match value {
+            Some(value) if canonical_key(key) == ADMIN_GROUP => vec![Lookup::Group(value.clone())],
+            Some(value) => service_admins::lookups(key, value),
+            None => Vec::new(),
+        };
+
         match command {
-            Command::Set { key, value } | Command::Update { key, value, .. }
-                if canonical_key(key) == ADMIN_GROUP =>
-            {
-                vec![Lookup::Group(value.clone())]
+            Command::Set { key, value } | Command::Update { key, value, .. } => {
+                groups(key, Some(value))
             }
             Command::Edit(edits) => {
-                let edits = edits.iter().filter(|edit| edit.key == ADMIN_GROUP);
-                let groups = edits.filter_map(|edit| edit.new.clone());
-                groups.map(Lookup::Group).collect()
+                let edits = edits.iter();
+                edits
+                    .flat_map(|edit| groups(&edit.key, edit.new.as_ref()))
+                    .collect()
             }
             Command::Patch(values) => {
-                let values = values.iter().filter(|(key, _)| key == ADMIN_GROUP);
-                let groups = values.filter_map(|(_, value)| value.clone());
-                groups.map(Lookup::Group).collect()
+                let values = values.iter();
+                values
+                    .flat_map(|(key, value)| groups(key, value.as_ref()))
+                    .collect()
             }
             _ => Vec::new(),
         }
@@ -483,7 +490,11 @@ impl Collection for Properties {
         let recorded_all = self.records_all();
         let retention = self.retention();
         let secret = value(SHARED_SECRET);
+        let service_admins = self.service_admin_lists();
         let mut output = self.apply_command(cx, command)?;
+        output
+            .effects
+            .extend(self.appoint_listed(cx, &service_admins, reads));
         if self.settle_secret(secret.as_deref()) && cx.rules().records_known_networks() {
             output
                 .effects
@@ -543,15 +554,8 @@ impl Collection for Properties {
                 self.migrate(from, to, cx.at);
                 Output::default()
             }
-            Effect::GroupChanged { name, joined, left }
-                if cx.rules().has_admin_group() && self.value(ADMIN_GROUP) == Some(&*name) =>
-            {
-                self.update_admin_group(cx, |group| {
-                    for jid in &left {
-                        group.remove(jid);
-                    }
-                    group.extend(joined);
-                })
+            Effect::GroupChanged { name, joined, left } => {
+                self.follow_members(cx, &name, joined, &left)
             }
             Effect::GroupRenamed { from, to, members } => {
                 self.rename_group(cx, &from, &to, members)

@@ -13,6 +13,7 @@ mod ownership;
 mod preconditions;
 mod reach;
 mod refusals;
+mod service_admins;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::NEWEST;
