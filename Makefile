@@ -190,8 +190,14 @@ QUICK_ONLY = --skip timing:: $(addprefix --skip ,$(LONG_TESTS))
 WITHOUT_TOOLS := $(ALL_TESTS) $(addprefix --exclude ,$(TOOLS))
 BLACK_BOX := features $(filter-out architecture,$(notdir $(wildcard cluster-tests/tests/*)))
 
+UNIT_TESTS := $(WITHOUT_TOOLS) --exclude in-process --lib
+
+unit-test-programs:
+	$(UNIT_TESTS) --no-run
+
+# These two recipes are not printed, because they name every long test.
 unit-tests:
-	@$(WITHOUT_TOOLS) --exclude in-process --lib -- $(THREADS) $(QUICK_ONLY)
+	@$(UNIT_TESTS) -- $(THREADS) $(QUICK_ONLY)
 
 # Cargo runs one test program at a time, so the longest has a step of its own, beside the others.
 in-process:
@@ -266,20 +272,6 @@ RELEASE := 5daf694
 OLD ?= $(TARGET)/released/$(RELEASE)/hearth
 upgrade-test: export OLD := $(abspath $(OLD))
 test-one: export OLD := $(wildcard $(abspath $(OLD)))
-# A few slow tests check what differs in older releases.
-OLD_0_2 ?= $(TARGET)/released/9f64f86/hearth
-OLD_0_3 ?= $(TARGET)/released/a744702/hearth
-OLD_0_4 ?= $(TARGET)/released/c26cfe0/hearth
-OLD_0_5 ?= $(TARGET)/released/826b1c9/hearth
-clients-slow: $(OLD_0_2) $(OLD_0_3) $(OLD_0_4) $(OLD_0_5)
-clients-slow: export OLD_0_2 := $(abspath $(OLD_0_2))
-clients-slow: export OLD_0_3 := $(abspath $(OLD_0_3))
-clients-slow: export OLD_0_4 := $(abspath $(OLD_0_4))
-clients-slow: export OLD_0_5 := $(abspath $(OLD_0_5))
-test-one: export OLD_0_2 := $(wildcard $(abspath $(OLD_0_2)))
-test-one: export OLD_0_3 := $(wildcard $(abspath $(OLD_0_3)))
-test-one: export OLD_0_4 := $(wildcard $(abspath $(OLD_0_4)))
-test-one: export OLD_0_5 := $(wildcard $(abspath $(OLD_0_5)))
 
 release-binary: $(OLD)
 

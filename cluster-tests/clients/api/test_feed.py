@@ -19,9 +19,8 @@ OWN = "/hearth/v1"
 def start():
     nodes = []
 
-    def start_node(store_format=0, is_cluster=False):
-        config = f"[cluster]\nformat = {store_format}\n"
-        node = start_cluster(1, config=config)[0] if is_cluster else Node(config).serving()
+    def start_node(is_cluster=False):
+        node = start_cluster(1)[0] if is_cluster else Node().serving()
         nodes.append(node)
         for name in ("ann", "bob", "cyd", "dan"):
             create_user(node, name)
@@ -103,18 +102,6 @@ def test_a_job_produces_the_events_of_its_requests(start):
     assert [event["type"] for event in actual if event["subject"] == "users/cyd"] == ["users.deleted", "users.created"]
     order = [tuple(map(int, event["id"].split("-")[1:])) for event in actual]
     assert order == sorted(set(order))
-
-
-def test_format_2_keeps_its_events(start):
-    node = start(store_format=2)
-    feed = Feed(node)
-    assert list(run_as_job(node, [REQUESTS[0], *REQUESTS[3:8], REQUESTS[11]])) == [3]
-    assert summary(feed.read()) == ["users.updated users/cyd", "groups.created groups/Crew"]
-    for answer in (
-        call(node, "GET", f"{OWN}/changes?types=services"),
-        call(node, "POST", f"{OWN}/webhooks", {"url": "https://127.0.0.1/", "types": ["services"]}),
-    ):
-        assert answer.status_code == 503 and "format 3" in answer.text, answer.text
 
 
 @pytest.mark.smoke

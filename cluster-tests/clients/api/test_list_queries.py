@@ -161,14 +161,6 @@ def test_long_keys_keep_the_link_short(nodes):
         assert max(len(page.headers.get("Link", "")) for page in read) < 1000
 
 
-def test_a_version_1_cursor_continues_in_code_point_order(nodes):
-    def version_1(cursor):
-        return {"key": "person6", "value": "Albers", **{name: cursor[name] for name in ("life", "index", "digest")}}
-
-    link = edit_cursor(get(nodes[0], f"{PEOPLE}&limit=1").links["next"]["url"], version_1)
-    assert column(nodes, link, "name") == sorted(NAMES)[1:]
-
-
 def test_a_snapshot_that_is_being_read_survives_the_first_pages_of_others(nodes):
     def open_other_lists(numbers):
         for number in numbers:

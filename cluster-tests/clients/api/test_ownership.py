@@ -3,14 +3,14 @@
 import pytest
 import requests
 
-from harness.chat_api import account, bearer, call, create_key, failure, get, ready, send
+from harness.chat_api import account, bearer, call, create_key, failure, get, send
 from harness.cli import cli_output, run_cli
 from harness.console import Console, stored, text
-from harness.formats import FORMAT_3, WRITERS_OF_FORMAT_3, upgrade_from_format_3
 from harness.health import expect
 from harness.login_tokens import listed, request_token, session
 from harness.node import PASSWORD, Node, jid
 from harness.rest import create_user
+from harness.samples import open_sample
 from harness.servers.webhooks import Receiver, allowing
 from harness.waiting import TIMEOUT, eventually
 
@@ -161,21 +161,17 @@ def test_a_key_cannot_touch_a_stronger_one(node):
     assert [failure(changed)[0], failure(call(node, "DELETE", f"/keys/{strong}", weak))[0]] == [403, 403]
 
 
-@pytest.mark.parametrize("binary", WRITERS_OF_FORMAT_3)
-def test_what_format_3_has_stored_keeps_working_and_is_shown_without_an_issuer(receiver, binary):
-    node = Node(allowing(receiver) + FORMAT_3, binary=binary).serving()
-    try:
-        reader, (name, key) = account(node), create_key(node, "users:read")
-        webhook = as_user(node, "admin", "POST", "/webhooks", PASSWORD, json={"url": receiver.url, "messages": {}}).json()["id"]
-        upgrade_from_format_3(node)
-        eventually(lambda: get(ready([node])[0], "/cluster")["format"] >= 4, "store format 4")
-        assert stored(node, ADMINS) == jid("admin") and as_user(node, "admin", password=PASSWORD).ok
-        assert node.api("GET", "/users", headers=bearer(key)).ok
-        assert [get(node, path)["issuedBy"] for path in (f"/keys/{name}", f"/webhooks/{webhook}")] == [None, None]
-        send(node, reader, "after the upgrade")
-        eventually(lambda: was_delivered(receiver, "after the upgrade"), "a delivery")
-        expect(node, "webhooks", "warning", "no recorded owner")
-        cli_output(node, "webhook", "take-over", webhook)
-        expect(node, "webhooks", None)
-    finally:
-        node.kill()
+def test_what_format_3_has_stored_keeps_working_and_is_shown_without_an_issuer(cleanup, tmp_path):
+    sample = open_sample(cleanup, "3/no-issuers")
+    receiver = Receiver(tmp_path, sample.facts["receiver"])
+    cleanup.callback(receiver.close)
+    node, webhook = sample.start(allowing(receiver)), sample.facts["webhook"]
+
+    assert stored(node, ADMINS) == jid("admin") and as_user(node, "admin", password=PASSWORD).ok
+    assert node.api("GET", "/users", headers=bearer(sample.facts["key"])).ok
+    assert [get(node, path)["issuedBy"] for path in ("/keys/portal", f"/webhooks/{webhook}")] == [None, None]
+    send(node, "reader", "after the upgrade")
+    eventually(lambda: was_delivered(receiver, "after the upgrade"), "a delivery")
+    expect(node, "webhooks", "warning", "no recorded owner")
+    cli_output(node, "webhook", "take-over", webhook)
+    expect(node, "webhooks", None)

@@ -3,10 +3,10 @@
 import pytest
 
 from harness.chat_api import account, call, create_key, failure, get, ready, send, succeeds
-from harness.cli import cli_output, run_cli
+from harness.cli import cli_output
 from harness.console import Console, text
-from harness.formats import FORMAT_4, WRITERS_OF_FORMAT_4, upgrade_from_format_4
 from harness.node import Node
+from harness.samples import open_sample
 from harness.servers.webhooks import Receiver, allowing
 from harness.waiting import eventually
 
@@ -21,16 +21,10 @@ def receiver(tmp_path):
 
 
 @pytest.fixture
-def start(receiver):
-    nodes = []
-
-    def start(config="", **more):
-        nodes.append(Node(allowing(receiver) + config, **more).serving())
-        return ready(nodes)[-1]
-
-    yield start
-    for node in nodes:
-        node.kill()
+def node(receiver):
+    node = Node(allowing(receiver)).serving()
+    yield ready([node])[0]
+    node.kill()
 
 
 def delivered(receiver):
@@ -55,8 +49,7 @@ def assert_only_own_messages_arrive(node, receiver, user, webhooks=1):
 
 
 @pytest.mark.smoke
-def test_a_webhook_keeps_the_account_of_its_deleted_key(start, receiver):
-    node = start()
+def test_a_webhook_keeps_the_account_of_its_deleted_key(node, receiver):
     user = account(node)
     key, webhook = vendor(node, receiver, user)
     succeeds(call(node, "DELETE", f"/keys/{key}"))
@@ -75,8 +68,7 @@ def test_a_webhook_keeps_the_account_of_its_deleted_key(start, receiver):
     eventually(lambda: "now permitted" in delivered(receiver), "another account's message")
 
 
-def test_a_webhook_keeps_the_scopes_of_its_deleted_key(start, receiver):
-    node = start()
+def test_a_webhook_keeps_the_scopes_of_its_deleted_key(node, receiver):
     name, key = create_key(node, "groups:read")
     webhook = call(node, "POST", "/webhooks", key, json={"url": receiver.url}).json()["id"]
     succeeds(call(node, "DELETE", f"/keys/{name}"))
@@ -92,17 +84,12 @@ def test_a_webhook_keeps_the_scopes_of_its_deleted_key(start, receiver):
     succeeds(call(node, "PUT", f"/webhooks/{webhook}", json=wider))
 
 
-@pytest.mark.parametrize("binary", WRITERS_OF_FORMAT_4)
-def test_the_reach_of_a_key_that_was_deleted_in_format_4_must_be_stated(start, receiver, binary):
-    node = start(FORMAT_4, binary=binary)
-    user = account(node)
-    (first, by_cli), (second, by_console), (surviving, known) = (vendor(node, receiver, user) for _ in range(3))
-    for key in (first, second):
-        succeeds(call(node, "DELETE", f"/keys/{key}"))
-    refusal = "upgrade the cluster" if binary else "store format 5"
-    assert refusal in run_cli(node, "webhook", "take-over", by_cli, "--account", user).stderr
-    upgrade_from_format_4(node)
-    eventually(lambda: get(ready([node])[0], "/cluster")["format"] >= 5, "store format 5")
+def test_the_reach_of_a_key_that_was_deleted_in_format_4_must_be_stated(cleanup, tmp_path):
+    sample = open_sample(cleanup, "4/deleted-keys")
+    receiver = Receiver(tmp_path, sample.facts["receiver"])
+    cleanup.callback(receiver.close)
+    node, user = sample.start(allowing(receiver)), "desk"
+    by_cli, by_console, known = sample.facts["webhooks"]
 
     assert get(node, f"/webhooks/{by_cli}")["reach"] is None
     assert failure(take_over(node, by_cli)) == INVALID
@@ -110,6 +97,6 @@ def test_the_reach_of_a_key_that_was_deleted_in_format_4_must_be_stated(start, r
     console = Console(node)
     assert "not recorded" in text(console.post("webhooks", "take-over", name=by_console))
     assert console.post("webhooks", "take-over", name=by_console, account=user).ok
-    succeeds(call(node, "DELETE", f"/keys/{surviving}"))
+    succeeds(call(node, "DELETE", "/keys/surviving"))
     succeeds(take_over(node, known))
     assert_only_own_messages_arrive(node, receiver, user, webhooks=3)

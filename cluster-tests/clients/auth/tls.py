@@ -4,14 +4,12 @@ import re
 
 from harness.cli import run_cli
 from harness.rest import create_user
-from harness.waiting import eventually
 
 HTTPS = '[rest]\ntls_listen = "127.0.0.1:0"\n'
 
 
 def ready(nodes):
-    """Waits for the store format that has the cluster certificate."""
-    eventually(lambda: nodes[0].api("GET", "/cluster", own=True).json().get("format", 0) >= 3, "format 3")
+    """Creates the user `ann`, which waits until the cluster accepts writes."""
     create_user(nodes[0], "ann")
     return nodes
 

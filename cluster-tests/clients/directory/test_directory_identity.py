@@ -11,7 +11,6 @@ from directory import identity
 from directory.identity import USERS, add_contact, appoint, contacts, delete, dn, is_admin, salted, user
 from harness.cli import run_cli
 from harness.directory import change, gets_in, renew, use
-from harness.node import Node
 from harness.servers.slapd import OPEN, entry
 from harness.xmpp.client import Raw
 from harness.xmpp.device import Device
@@ -92,16 +91,6 @@ def test_entries_without_an_id_go_by_name_and_are_bound_later(slapd, node):
     assert has_token(node, phone), "binding revokes nothing"
     slapd.modify(OPEN, delete("ann") + "\n" + user("ann"))
     assert not gets_in(node, "ann")
-
-
-def test_a_cluster_that_writes_format_2_still_syncs(slapd):
-    slapd.modify(OPEN, change(dn("ann"), userPassword=salted("pass of ann")))
-    node = Node(f'[directory]\nca = "{slapd.certificate}"\n[cluster]\nformat = 2').serving()
-    try:
-        use(node, dict(reversed(slapd.settings(OPEN).items())))
-        assert renew(node)["people"] == 5 and gets_in(node, "ann")
-    finally:
-        node.kill()
 
 
 def test_a_reused_group_name_inherits_no_rights(slapd, node):

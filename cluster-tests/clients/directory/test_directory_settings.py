@@ -80,9 +80,9 @@ def test_a_restored_avatar_is_as_private_as_before(slapd, node):
     assert (profile(ann), profile(bob, "ann@example.org")) == (["ann", PICTURES[0]], ["ann"])
 
 
-@pytest.mark.parametrize("kind", ["with ids", "without ids", "format 2"])
+@pytest.mark.parametrize("kind", ["with ids", "without ids"])
 def test_a_wrong_username_field_creates_no_accounts(slapd, kind):
-    node = Node(f'[directory]\nca = "{slapd.certificate}"' + "\n[cluster]\nformat = 2" * (kind == "format 2")).serving()
+    node = Node(f'[directory]\nca = "{slapd.certificate}"').serving()
     try:
         slapd.modify(OPEN, "\n".join(change(dn(name), displayName=f"{name} smith") for name in USERS))
         use(node, {"ldap.idField": "entryUUID" if kind == "with ids" else ""} | dict(reversed(slapd.settings(OPEN).items())))

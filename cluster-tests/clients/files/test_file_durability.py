@@ -1,7 +1,4 @@
-"""Uploaded files survive membership changes and corrupt copies, and every loss is reported.
-
-The mixed-version test needs OLD_0_2, the binary of a release that has uploads.
-"""
+"""Uploaded files survive membership changes and corrupt copies, and every loss is reported."""
 
 import hashlib
 import os
@@ -15,7 +12,7 @@ from harness.cli import run_cli
 from harness.cluster import start_cluster
 from harness.faults.clock import Clock
 from harness.metrics import metric
-from harness.node import OLD_0_2, Node
+from harness.node import Node
 from harness.ports import free_ports
 from harness.process import let_pass
 from harness.rest import create_user
@@ -247,23 +244,3 @@ def test_a_backup_that_lacks_files_fails_and_keeps_older_backups(nodes, tmp_path
     (tmp_path / "scratch/files" / copy_of(node, lost).name).rename(copy_of(node, lost))
     eventually(lambda: https(node, "GET", url).data == lost, "the file")
     eventually(lambda: run_cli(node, "cluster", "status").returncode == 0, "a healthy node")
-
-
-@pytest.mark.slow
-@pytest.mark.needs("release-0.2")
-def test_files_are_protected_in_a_cluster_with_an_old_leader(nodes):
-    leader, other, holder = cluster = start(nodes, binary=OLD_0_2)
-    only, flipped = upload(cluster, count=2).values()
-    flip_bit(leader, flipped)
-    flip_bit(holder, flipped)
-    for node in (leader, other):
-        copy_of(node, only).unlink()
-    removed = node_id(holder)
-    holder.halt()
-    new = join(nodes, leader)
-    eventually(lambda: is_intact(new, flipped), "the intact copy on the new node")
-    refusal(new, removed)
-    holder.resume()
-    eventually(lambda: is_intact(new, only), "the last copy on the new node")
-    upload([new, leader, other], count=3)
-    eventually(lambda: run_cli(new, "cluster", "remove", removed, "--yes").returncode == 0, "the removal")

@@ -65,9 +65,9 @@ def succeeds(answer):
 
 
 def ready(nodes):
-    """Waits until a new cluster has switched to the store format that the chat API needs."""
+    """Waits until every node answers the chat API."""
     for node in nodes:
-        eventually(lambda node=node: call(node, "GET", "/messages").ok, "store format 3")
+        eventually(lambda node=node: call(node, "GET", "/messages").ok, "the chat API")
     return nodes
 
 

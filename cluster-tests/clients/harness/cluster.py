@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable
 
 from harness.metrics import is_leader
 from harness.network import Network
-from harness.node import DOMAIN, OLD_0_4, Fault, Node
+from harness.node import Fault, Node
 from harness.ports import free_address, free_port
 from harness.waiting import eventually
 
@@ -40,16 +40,7 @@ def start_cluster(
     ]
     nodes = [node.serving() for node in nodes]
     eventually(lambda: len(nodes[0].voters()) == min(size, MAX_VOTERS), "all voters")
-    if (founder or binary) == OLD_0_4:
-        _repair_first_administrator(nodes[0])
     return nodes
-
-
-def _repair_first_administrator(node: Node) -> None:
-    """Release 0.4.0 lists `admin@localhost` if it happens to raise the store format in the middle of its bootstrap."""
-    key = "admin.authorizedJIDs"
-    if "admin@localhost" in node.api("GET", f"/system/properties/{key}").text:
-        node.api("PUT", f"/system/properties/{key}", json={"key": key, "value": f"admin@{DOMAIN}"}).raise_for_status()
 
 
 def leader(nodes: Iterable[Node]) -> Node:

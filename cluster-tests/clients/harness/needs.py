@@ -11,7 +11,7 @@ import subprocess
 import tempfile
 from collections.abc import Callable, Iterable, Iterator
 
-from harness.node import OLD, OLD_0_2, OLD_0_3, OLD_0_4, OLD_0_5
+from harness.node import OLD
 
 
 @dataclasses.dataclass(frozen=True)
@@ -64,10 +64,6 @@ NEEDS = {
     "loop": Need(("mkfs.ext4",), ("/dev/loop-control",), _can_mount, "e2fsprogs", "run as root, with permission to use loop devices"),
     "ldap-port": Need(probe=_can_bind_ldap_port, advice="run as root, with nothing listening on port 389"),
     "release": Need(probe=lambda: OLD, advice="set OLD to the binary of the last release"),
-    "release-0.2": Need(probe=lambda: OLD_0_2, advice="set OLD_0_2 to the binary of release 0.2.0"),
-    "release-0.3": Need(probe=lambda: OLD_0_3, advice="set OLD_0_3 to the binary of release 0.3.0"),
-    "release-0.4": Need(probe=lambda: OLD_0_4, advice="set OLD_0_4 to the binary of release 0.4.0"),
-    "release-0.5": Need(probe=lambda: OLD_0_5, advice="set OLD_0_5 to the binary of release 0.5.0"),
     "age": Need(("age", "age-keygen"), packages="age"),
     "alertmanager": Need(("prometheus-alertmanager",), packages="prometheus-alertmanager"),
     "biboumi": Need(("biboumi",), packages="biboumi"),

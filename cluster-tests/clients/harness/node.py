@@ -24,11 +24,6 @@ CLUSTER_SECRET = "test-cluster-secret-0123"
 DOMAIN = "example.org"
 # The binary of the last release, for tests with `needs("release")`.
 OLD = os.environ.get("OLD")
-# The binaries of older releases, for slow tests with `needs("release-0.2")` and the like.
-OLD_0_2 = os.environ.get("OLD_0_2")
-OLD_0_3 = os.environ.get("OLD_0_3")
-OLD_0_4 = os.environ.get("OLD_0_4")
-OLD_0_5 = os.environ.get("OLD_0_5")
 
 
 class Fault(Protocol):

@@ -9,7 +9,6 @@ import pytest
 import requests
 
 from harness.cli import cli_output, run_cli
-from harness.formats import NEWEST_FORMAT
 from harness.node import OLD, Node, jid
 from harness.rest import create_user
 from harness.xmpp.client import Raw
@@ -54,9 +53,8 @@ def race(node, command):
         return run_cli(None, *f"{command}99".split(), environment={"HEARTH_URL": url}), len(writes)
 
 
-@pytest.mark.parametrize("store_format", [4, NEWEST_FORMAT])
-def test_an_edit_is_applied_again_after_a_concurrent_one(store_format):
-    node = Node(f"[cluster]\nformat = {store_format}\n[webhooks]\nallow = ['127.0.0.1']").serving()
+def test_an_edit_is_applied_again_after_a_concurrent_one():
+    node = Node("[webhooks]\nallow = ['127.0.0.1']").serving()
     create_user(node, "ann")
     for command in (
         "group create crew",
@@ -68,19 +66,18 @@ def test_an_edit_is_applied_again_after_a_concurrent_one(store_format):
         cli_output(node, *command.split())
     receiver = node.url.replace("http:", "https:")
     webhook = json.loads(cli_output(node, "webhook", "create", receiver, "--types=users", "--json"))["id"]
-    never = NEWEST_FORMAT + 1
-    for since, command in (
+    for expected, command in (
         # A patch needs no read, unless it replaces a list.
-        (never, "user edit ann --name="),
-        (never, "key edit portal --requests="),
-        (never, f"webhook edit {webhook} --receiver={receiver}/"),
-        (1, "group edit crew --member=user"),
-        (1, "room edit tea --member=user"),
-        (1, "roster edit ann bob@example.org --nickname="),
-        (5, "bookmark edit tea --user=ann --name="),
+        (1, "user edit ann --name="),
+        (1, "key edit portal --requests="),
+        (1, f"webhook edit {webhook} --receiver={receiver}/"),
+        (2, "group edit crew --member=user"),
+        (2, "room edit tea --member=user"),
+        (2, "roster edit ann bob@example.org --nickname="),
+        (2, "bookmark edit tea --user=ann --name="),
     ):
         result, writes = race(node, command)
-        assert (result.returncode, writes) == (0, 2 if since <= store_format else 1), (command, result.stderr)
+        assert (result.returncode, writes) == (0, expected), (command, result.stderr)
     assert node.api("GET", "/keys/portal", own=True).json()["rate"] == {"requests": 99, "seconds": 60}
     assert node.api("GET", "/bookmarks/tea", own=True).json()["everyone"]
     assert node.stop() == 0
@@ -255,6 +252,15 @@ def test_a_ban_replaces_the_other_affiliation_of_a_user(node):
     cli_output(node, "room", "edit", "club", "--outcast=eve")
 
     assert node.api("GET", "/rooms/club", own=True).json()["affiliations"] == {"admin": "owner", "bob": "member", "eve": "outcast"}
+
+
+def test_an_edit_demotes_a_group_and_an_empty_value_allows_private_messages(node):
+    cli_output(node, "group", "create", "Sales")
+    cli_output(node, "room", "create", "deals", "--owner=admin", "--owner-group=Sales", "--allow-pm=none")
+    cli_output(node, "room", "edit", "deals", "--member-group=Sales", "--allow-pm", "")
+
+    room = node.api("GET", "/chatrooms/deals").json()
+    assert (room["ownerGroups"], room["memberGroups"], room["allowPM"]) == ([], ["Sales"], "anyone")
 
 
 def test_a_name_that_another_list_keeps_gets_a_warning(node):

@@ -9,6 +9,7 @@ import pytest
 import requests
 
 from harness.cluster import start_cluster
+from harness.formats import RELEASED_FORMAT
 from harness.health import absence, finding, node_name, overview
 from harness.node import OLD, SECRET
 from harness.offline import assert_identical, create_group, groups, log_entries, rejoin_empty, start_all, succeeds
@@ -112,7 +113,7 @@ def divergence(node):
     ids=["of this release", "of the last release"],
 )
 def test_the_leader_finds_a_node_with_another_state_without_being_asked(release):
-    nodes = start_cluster(config="[cluster]\nformat = 2\n" + COMPACTING)
+    nodes = start_cluster(config=f"[cluster]\nformat = {RELEASED_FORMAT}\n" + COMPACTING)
     try:
         *healthy, faulty = nodes
         assert healthy[0].api("POST", "/groups", json={"name": "g", "description": "qzjxkvwpyfb"}).status_code == 201

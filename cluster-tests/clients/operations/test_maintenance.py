@@ -3,8 +3,6 @@
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-import pytest
-
 from harness.cli import run_cli
 from harness.cluster import start_cluster
 from harness.console import Console
@@ -98,9 +96,8 @@ def test_a_drain_that_would_lose_the_quorum_needs_force(cleanup):
     assert alone.returncode == 0 and "may not have recorded" in alone.stderr, alone
 
 
-@pytest.mark.parametrize(("config", "reason"), [("", "needs 3 voters"), ("[cluster]\nformat = 4\n", "store format 5")])
-def test_a_drain_does_not_wait_for_a_turn_that_cannot_come(cleanup, config, reason):
-    node = Node(config).serving()
+def test_a_drain_does_not_wait_for_a_turn_that_cannot_come(cleanup):
+    node, reason = Node().serving(), "needs 3 voters"
     cleanup.callback(node.kill)
     for option, words in [("--wait", reason), *((f"--deadline={bad}", "between 1s and 30d") for bad in ("0s", "31d", "5", "é"))]:
         refused = drain(node, option)

@@ -125,13 +125,9 @@ def enter_all(clients, state):
         client.settle()
 
 
-@pytest.mark.parametrize(
-    ("config", "rounds"),
-    [pytest.param("", 20, marks=pytest.mark.smoke), ("[cluster]\nformat = 6\n", 8), pytest.param("", 400, marks=pytest.mark.slow)],
-    ids=["atomic", "split", "long"],
-)
-def test_the_diff_is_what_a_run_changes(cleanup, config, rounds):
-    node = Node(config=config).serving()
+@pytest.mark.parametrize("rounds", [pytest.param(20, marks=pytest.mark.smoke), pytest.param(400, marks=pytest.mark.slow)], ids=["short", "long"])
+def test_the_diff_is_what_a_run_changes(cleanup, rounds):
+    node = Node().serving()
     cleanup.callback(node.kill)
     clients = {name: User(node, name) for name in USERS}
 
@@ -164,7 +160,6 @@ def test_the_diff_is_what_a_run_changes(cleanup, config, rounds):
 
         remaining = occupants(node, after)
         enter_all(clients, after)
-        if "not atomic" not in diff.stderr:
-            assert inside & occupants(node, after) <= remaining, case
+        assert inside & occupants(node, after) <= remaining, case
 
     assert outcomes[True] >= rounds / 4, "too many manifests are refused"

@@ -3,7 +3,6 @@
 import contextlib
 import io
 import json
-import os
 import signal
 import socket
 import stat
@@ -16,7 +15,7 @@ import requests
 
 from harness.cli import run_cli
 from harness.cluster import start_cluster
-from harness.node import CLUSTER_SECRET, OLD_0_2, PASSWORD, SECRET, Node
+from harness.node import CLUSTER_SECRET, PASSWORD, SECRET, Node
 from harness.rest import node_id
 from harness.waiting import TIMEOUT, eventually
 
@@ -177,26 +176,3 @@ def test_the_file_is_private_and_replaced_only_on_request(node, tmp_path):
     assert run_report(node, tmp_path).returncode == 0
     assert len(list(tmp_path.glob("hearth-report-*Z.tar.gz"))) == 1
     assert len(list(tmp_path.iterdir())) == 2
-
-
-@pytest.mark.slow
-@pytest.mark.needs("release-0.2")
-def test_older_nodes_contribute_what_they_have(cleanup):
-    nodes = started(cleanup, *start_cluster(config=UNMASKED, binary=OLD_0_2))
-    eventually(lambda: nodes[0].api("GET", "/users").status_code == 200, "a leader")
-    set_properties(nodes[0], PROPERTIES)
-    files, missing = report(nodes[0])
-    assert set(files) == {"README.txt", "status.json", "properties.json", "metrics.txt"}
-    assert all("older release" in line for line in missing), missing
-    assert_no_secret(files)
-
-    nodes[0].halt()
-    nodes[0].resume(os.environ["HEARTH_BIN"])
-
-    def names_both_older_nodes():
-        files, missing = report(nodes[0])
-        return sum("older release" in line for line in missing) == 2 and files
-
-    files = eventually(names_both_older_nodes, "the responses of the older nodes")
-    assert reported_nodes(files) == {node_id(nodes[0])}
-    assert_no_secret(files)

@@ -10,27 +10,10 @@ from harness import uploads
 from harness.backups import IDENTITY, RECIPIENT
 from harness.cli import cli_output, run_cli
 from harness.cluster import leader_and_follower, start_cluster
-from harness.formats import FORMAT_4, LAST_RELEASE, RELEASE_0_5, WRITERS_OF_FORMAT_4, upgrade_from_format_4
-from harness.node import OLD_0_5, Node, jid
-from harness.rest import create_user
-from harness.waiting import eventually
-from harness.xmpp.client import Raw, wait_for_pubsub
-
-
-def populate(node):
-    for name in ("ann", "bob", "cid"):
-        create_user(node, name)
-    wait_for_pubsub(node, "ann")
-    assert node.api("POST", "/users/ann/groups/Crew").ok
-    assert node.api("POST", "/users/bob/roster", json={"jid": jid("ann"), "subscriptionType": 3}).ok
-    assert node.api("POST", "/chatrooms", json={"roomName": "tea", "persistent": True, "owners": [jid("ann")]}).ok
-    assert node.api("POST", "/messages", own=True, json={"from": "bob", "to": "ann", "body": "Hello"}).ok
-
-
-def delete(node):
-    for path in ("/users/ann", "/groups/Crew", "/chatrooms/tea"):
-        assert node.api("DELETE", path).ok
-    assert node.api("POST", "/users/cid/erasure", own=True).ok
+from harness.node import OLD, Node, jid
+from harness.samples import open_sample
+from harness.xmpp.client import Raw
+from operations.undeletion import delete, populate
 
 
 def confirm_login(node):
@@ -101,9 +84,13 @@ def test_after_a_restore_only_backups_of_the_surviving_history_are_accepted(clea
     assert refused.returncode == 1 and "not from this cluster's history" in refused.stderr, refused.stderr
 
 
-@pytest.mark.parametrize("binary", [LAST_RELEASE, RELEASE_0_5])
-def test_what_an_earlier_release_backed_up_and_deleted_returns_after_the_upgrade(cleanup, tmp_path, binary):
-    node = Node(binary=binary).serving()
+def undelete_missing(node, backup):
+    assert "Undeleted 1 user, 1 group, 1 room." in cli_output(node, "backup", "undelete", backup, "--missing", "--yes")
+
+
+@pytest.mark.needs("release")
+def test_what_the_last_release_backed_up_and_deleted_returns_after_the_upgrade(cleanup, tmp_path):
+    node = Node(binary=OLD).serving()
     cleanup.callback(node.kill)
     populate(node)
     (tmp_path / "backup").write_bytes(node.api("GET", "/backup", own=True).content)
@@ -111,23 +98,27 @@ def test_what_an_earlier_release_backed_up_and_deleted_returns_after_the_upgrade
     node.halt()
     node.resume(os.environ["HEARTH_BIN"])
 
-    assert "Undeleted 1 user, 1 group, 1 room." in cli_output(node, "backup", "undelete", tmp_path / "backup", "--missing", "--yes")
-    if binary == OLD_0_5:
+    undelete_missing(node, tmp_path / "backup")
+    assert_returned(node)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("store_format", [5, 6])
+def test_what_an_earlier_release_backed_up_and_deleted_returns_after_the_upgrade(cleanup, store_format):
+    sample = open_sample(cleanup, f"{store_format}/deletions")
+    node = sample.start()
+
+    undelete_missing(node, sample.folder / "backup")
+    if store_format == 5:
         confirm_login(node)
     assert_returned(node)
 
 
-@pytest.mark.parametrize("binary", WRITERS_OF_FORMAT_4)
-def test_what_was_backed_up_and_deleted_in_format_4_returns_after_the_upgrade(cleanup, tmp_path, binary):
-    node = Node(FORMAT_4, binary=binary).serving()
-    cleanup.callback(node.kill)
-    populate(node)
-    (tmp_path / "backup").write_bytes(node.api("GET", "/backup", own=True).content)
-    delete(node)
-    upgrade_from_format_4(node)
-    eventually(lambda: node.api("POST", "/undelete", own=True, data=bytes(4)).ok, "the new store format")
+def test_what_was_backed_up_and_deleted_in_format_4_returns_after_the_upgrade(cleanup):
+    sample = open_sample(cleanup, "4/deletions")
+    node = sample.start()
 
-    assert "Undeleted 1 user, 1 group, 1 room." in cli_output(node, "backup", "undelete", tmp_path / "backup", "--missing", "--yes")
+    undelete_missing(node, sample.folder / "backup")
 
     # Format 4 has no tombstones, so an administrator has to confirm the account's login and its place in the room.
     room = node.api("GET", "/chatrooms/tea").json()

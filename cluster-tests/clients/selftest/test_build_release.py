@@ -21,8 +21,8 @@ def build(tmp_path):
     cargo, target = tmp_path / "cargo", tmp_path / "target"
     for directory in (".ci", ".cargo"):
         shutil.copytree(ROOT / directory, tmp_path / directory)
-    (tmp_path / "src").mkdir()
-    (tmp_path / "src/main.rs").touch()
+    (tmp_path / "src/hearth").mkdir(parents=True)
+    (tmp_path / "src/hearth/main.rs").touch()
     (tmp_path / "Cargo.toml").touch()
     cargo.write_text(CARGO)
     cargo.chmod(0o755)

@@ -7,16 +7,23 @@ import os
 import pathlib
 import shutil
 import subprocess
+import time
 from collections.abc import Iterator
 
 from harness.chat_api import call, post
 from harness.cli import run_cli
 from harness.faults.files import flip
 from harness.health import overview
+from harness.imports import EXTERNAL_USERS, message
 from harness.node import Node
+from harness.openfire import run, write_dump
+from harness.rest import create_user
 from harness.waiting import eventually
 
 PARTS = ("node.json", "log", "tables", "snapshots")
+UNLIMITED = "[xmpp]\narchive_days = 0\narchive_messages = 0\n"
+# The messages of `add_history`, with their ages in days.
+AGES = {"old": 400, "recent": 2, "newer": 1, "newest": 0}
 
 
 def noise(size: int) -> str:
@@ -37,6 +44,13 @@ def fill(node: Node, count: int, size: int = 2000) -> list[str]:
         answer = post(node, "reader", body)
         assert answer.status_code == 201, answer.text
     return bodies
+
+
+def add_history(node: Node, folder: pathlib.Path, ages: dict[str, int] = AGES) -> None:
+    """Creates the user `ann`, and imports old messages of hers from a dump in `folder`."""
+    create_user(node, "ann")
+    rows = [{**message("ann", "ann", body), "sentdate": int(time.time() - days * 86400) * 1000} for body, days in ages.items()]
+    run(node, write_dump(folder, EXTERNAL_USERS, ofmessagearchive=rows), "--yes")
 
 
 def archive(node: Node) -> list[str] | None:

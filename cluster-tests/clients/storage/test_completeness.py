@@ -1,9 +1,7 @@
 """Intact files that lack records, or have outdated ones, are damage. A gap that no node can fill waits for an operator."""
 
 import json
-import os
 import shutil
-import subprocess
 
 import pytest
 
@@ -13,9 +11,10 @@ from harness.cluster import start_cluster
 from harness.faults.disk import Disk, Operation
 from harness.faults.files import flip
 from harness.health import expect, finding
-from harness.node import OLD_0_4, Node
+from harness.node import Node
 from harness.offline import rejoin_empty, start_all, stored_bytes, succeeds
 from harness.process import crash
+from harness.samples import open_sample
 from harness.uploads import LISTENER
 from harness.waiting import eventually
 from storage.support import add_reader, archive, compact, copy_data, fill, is_healthy, repairs, restored, roll_back, segments
@@ -161,24 +160,11 @@ def test_a_loss_locks_nobody_out_and_no_command_hides_it():
     node.kill()
 
 
-@pytest.mark.slow
-@pytest.mark.needs("release-0.4")
-def test_a_gap_that_0_4_has_left_is_found(tmp_path):
-    node = Node(binary=OLD_0_4).serving()
-    add_reader(node)
-    bodies = fill(node, 300, 200)
-    compact(node)
-    node.halt()
-    flip(segments(node)[0])
-    subprocess.run([OLD_0_4, "recover", "--yes", "--data-dir", node.data], check=True)
-    node.resume()
-    kept = eventually(lambda: archive(node), "the messages")
-    assert 0 < len(kept) < len(bodies)
-    node.halt()
-    assert "lost      archived messages" in succeeds(node, "recover")
-    node.resume(os.environ["HEARTH_BIN"])
+def test_a_gap_that_0_4_has_left_is_found(cleanup, tmp_path):
+    sample = open_sample(cleanup, "4/gap")
+    assert "lost      archived messages" in succeeds(sample.nodes[0], "recover")
+    node = sample.start()
     assert scrub(node)[0] == 7 and archive(node) is None
     cli_output(node, "cluster", "accept-loss", "--yes")
-    eventually(lambda: archive(node) == kept, "the remaining messages")
+    eventually(lambda: archive(node) == sample.facts["kept"], "the remaining messages")
     cli_output(node, "backup", tmp_path / "backup")
-    node.kill()

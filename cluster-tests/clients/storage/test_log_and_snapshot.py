@@ -13,10 +13,10 @@ from harness.cluster import leader_and_follower, start_cluster
 from harness.faults.clock import Clock
 from harness.faults.disk import Disk, Operation
 from harness.faults.files import flip
-from harness.formats import RELEASE_0_4, RELEASED_FORMAT
+from harness.formats import RELEASED_FORMAT
 from harness.health import finding
 from harness.metrics import metric
-from harness.node import OLD, OLD_0_4, Node
+from harness.node import OLD, Node
 from harness.offline import succeeds
 from harness.process import crash, let_pass
 from harness.uploads import LISTENER, People, https, put
@@ -177,22 +177,16 @@ def test_a_node_without_its_snapshot_heals_among_nodes_of_the_last_release(clean
     has_recovered(node, bodies)
 
 
-@pytest.mark.parametrize(
-    ("binary", "store_format"),
-    [
-        pytest.param(OLD, RELEASED_FORMAT, id="the last release", marks=pytest.mark.needs("release")),
-        pytest.param(OLD_0_4, 4, id=RELEASE_0_4.id, marks=RELEASE_0_4.marks),
-    ],
-)
-def test_an_earlier_release_opens_a_rewritten_log_and_two_snapshots(cleanup, binary, store_format):
-    node = Node(f"[cluster]\nformat = {store_format}\n").serving()
+@pytest.mark.needs("release")
+def test_the_last_release_opens_a_rewritten_log_and_two_snapshots(cleanup):
+    node = Node(f"[cluster]\nformat = {RELEASED_FORMAT}\n").serving()
     cleanup.callback(node.kill)
     add_reader(node)
     bodies = fill(node, 3)
     flip_in_log(node, bodies[0])
     node.halt()
     assert snapshot(node).with_suffix(".copy").exists()
-    node.resume(binary)
+    node.resume(OLD)
     assert archive(node) == bodies
 
 

@@ -1,25 +1,17 @@
-"""A store of format 3 moves its tables out of sled once the cluster writes format 4."""
+"""A store of format 3 moves its tables out of sled after the upgrade."""
 
-import pathlib
+import shutil
+import subprocess
 
 import pytest
 
-from harness.cluster import start_cluster
 from harness.faults.files import leave_free
 from harness.faults.power import power_supply
 from harness.health import expect, finding
-from harness.node import Node
 from harness.process import crash
+from harness.samples import open_sample
 from harness.waiting import eventually
-from storage.support import add_reader, archive, compact, fill, flip_in_log, segments, small_disk
-
-# A store of less than 16 MiB is migrated at once. These messages take about 20 MiB, depending on how sled batches them.
-MESSAGES, SIZE = 190, 30_000
-OLD_FORMAT = "[cluster]\nformat = 3\n"
-
-
-def allow_format_4(node):
-    (pathlib.Path(node.folder.name) / "hearth.toml").write_text("")
+from storage.support import archive, fill, flip_in_log, segments, small_disk
 
 
 def is_migrated(node):
@@ -27,42 +19,25 @@ def is_migrated(node):
 
 
 @pytest.mark.smoke
-def test_a_small_store_is_migrated_at_once():
-    node = Node(OLD_FORMAT).serving()
-    add_reader(node)
-    bodies = fill(node, 3)
-    allow_format_4(node)
-    node.restart()
+def test_a_small_store_is_migrated_at_once(cleanup):
+    sample = open_sample(cleanup, "3/few-messages")
+    node, bodies = sample.start(), sample.facts["bodies"]
     eventually(lambda: segments(node), "the migration")
     node.restart()
     assert archive(node) == bodies
     assert node.stop() == 0
 
 
-def test_damage_in_the_old_layout_is_reported_with_its_remedy():
-    node = Node(OLD_FORMAT).serving()
-    add_reader(node)
-    bodies = fill(node, 200, 3000)
-    compact(node)
-    # From the second start on, sled's page table saves it from reading the record.
-    node.restart()
-    node.restart()
-    node.halt()
-    flip_in_log(node, bodies[20])
-    allow_format_4(node)
-    node.resume()
-    expect(node, "damage", "critical", "restore a backup")
-    node.kill()
+def test_damage_in_the_old_layout_is_reported_with_its_remedy(cleanup):
+    sample = open_sample(cleanup, "3/compacted-messages")
+    flip_in_log(sample.nodes[0], sample.facts["bodies"][20])
+    expect(sample.start(), "damage", "critical", "restore a backup")
 
 
-def test_the_nodes_migrate_one_at_a_time_while_the_cluster_serves():
-    nodes = start_cluster(config=OLD_FORMAT)
-    add_reader(nodes[0])
-    bodies = fill(nodes[0], MESSAGES, SIZE)
-    for node in nodes:
-        assert not (node.data / "tables").exists()
-        allow_format_4(node)
-        node.restart()
+def test_the_nodes_migrate_one_at_a_time_while_the_cluster_serves(cleanup):
+    sample = open_sample(cleanup, "3/large-cluster")
+    nodes, bodies = sample.nodes, sample.facts["bodies"]
+    sample.start()
 
     def are_migrated():
         bodies.extend(fill(nodes[0], 1))
@@ -78,12 +53,9 @@ def test_the_nodes_migrate_one_at_a_time_while_the_cluster_serves():
 
 
 @pytest.mark.needs("mount")
-def test_a_node_without_the_space_serves_from_the_old_layout():
-    node = Node(OLD_FORMAT).serving()
-    add_reader(node)
-    bodies = fill(node, MESSAGES, SIZE)
-    node.halt()
-    allow_format_4(node)
+def test_a_node_without_the_space_serves_from_the_old_layout(cleanup):
+    sample = open_sample(cleanup, "3/large-store")
+    (node,), bodies = sample.nodes, sample.facts["bodies"]
     with small_disk(node, 96) as ballast:
         leave_free(ballast, 26)
         node.resume()
@@ -95,18 +67,16 @@ def test_a_node_without_the_space_serves_from_the_old_layout():
         node.restart()
         assert archive(node) == bodies
         node.halt()
-    node.folder.cleanup()
 
 
 @pytest.mark.needs("loop")
-def test_power_cuts_during_the_migration_lose_nothing():
-    node = Node(OLD_FORMAT, start=False)
+def test_power_cuts_during_the_migration_lose_nothing(cleanup):
+    sample = open_sample(cleanup, "3/large-store")
+    (node,), bodies = sample.nodes, sample.facts["bodies"]
+    stored = node.data.rename(node.data.with_name("stored"))
     with power_supply(node.data) as cut:
-        node.resume()
-        add_reader(node)
-        bodies = fill(node, MESSAGES, SIZE)
-        node.halt()
-        allow_format_4(node)
+        shutil.copytree(stored, node.data, dirs_exist_ok=True)
+        subprocess.run(["sync", "--file-system", node.data], check=True)
         for step in ('"percent":0', '"percent":9', "Migrated the tables", "defragmented"):
             node.log = []
             node.resume()
@@ -117,4 +87,3 @@ def test_power_cuts_during_the_migration_lose_nothing():
         node.resume()
         assert archive(node) == bodies and segments(node)
         node.halt()
-    node.folder.cleanup()

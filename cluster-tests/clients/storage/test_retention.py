@@ -5,39 +5,26 @@ import os
 import pathlib
 import re
 import shutil
-import time
 
 import pytest
 
-from harness.chat_api import archive_path, archived, bodies, call, send
+from harness.chat_api import archive_path, archived, bodies, call
 from harness.cli import cli_output, run_cli
 from harness.cluster import start_cluster
-from harness.faults.clock import Clock
 from harness.health import overview
-from harness.imports import EXTERNAL_USERS, message
 from harness.metrics import is_leader, metric
-from harness.node import OLD, OLD_0_4, Node, jid
-from harness.openfire import run, write_dump
-from harness.rest import create_user
+from harness.node import OLD, Node
+from harness.samples import open_sample
 from harness.waiting import eventually
-from harness.xmpp.user import create_room
-
-UNLIMITED = "[xmpp]\narchive_days = 0\narchive_messages = 0\n"
-AGES = {"old": 400, "recent": 2, "newer": 1, "newest": 0}
+from storage.support import AGES, UNLIMITED, add_history
 
 
-def cluster_with_history(cleanup, folder, binary=""):
-    nodes = start_cluster(config=UNLIMITED, binary=binary)
+def cluster_with_history(cleanup, folder):
+    nodes = start_cluster(config=UNLIMITED)
     for node in nodes:
         cleanup.callback(node.kill)
     add_history(nodes[0], folder)
     return nodes
-
-
-def add_history(node, folder, ages=AGES):
-    create_user(node, "ann")
-    rows = [{**message("ann", "ann", body), "sentdate": int(time.time() - days * 86400) * 1000} for body, days in ages.items()]
-    run(node, write_dump(folder, EXTERNAL_USERS, ofmessagearchive=rows), "--yes")
 
 
 def resume_with(node, config):
@@ -90,15 +77,25 @@ def test_a_shorter_limit_applies_only_when_all_members_state_it(cleanup, tmp_pat
     eventually(lambda: kept(first) == list(AGES)[1:], "the purge")
 
 
-@pytest.mark.parametrize("before", ["", "[cluster]\nformat = 4\n"], ids=["stored", "format 4"])
-def test_a_restored_cluster_deletes_more_only_after_a_confirmation(cleanup, tmp_path, before):
-    node = Node(UNLIMITED + before).serving()
+def with_new_backup(cleanup, folder):
+    node = Node(UNLIMITED).serving()
     cleanup.callback(node.kill)
-    add_history(node, tmp_path)
-    cli_output(node, "backup", tmp_path / "backup")
+    add_history(node, folder)
+    cli_output(node, "backup", folder / "backup")
     node.halt()
     shutil.rmtree(node.data)
-    run_cli(None, "restore", tmp_path / "backup", "--data-dir", node.data, check=True)
+    return node, folder / "backup"
+
+
+def with_backup_of_format_4(cleanup, _):
+    sample = open_sample(cleanup, "4/unlimited-backup")
+    return sample.nodes[0], sample.folder / "backup"
+
+
+@pytest.mark.parametrize("empty_node", [with_new_backup, with_backup_of_format_4], ids=["stored", "format 4"])
+def test_a_restored_cluster_deletes_more_only_after_a_confirmation(cleanup, tmp_path, empty_node):
+    node, backup = empty_node(cleanup, tmp_path)
+    run_cli(None, "restore", backup, "--data-dir", node.data, check=True)
     resume_with(node, "[xmpp]\narchive_days = 365\n")
 
     unconfirmed = run_cli(node, "cluster", "confirm-retention")
@@ -144,33 +141,15 @@ def test_the_default_limits_of_the_last_release_end_with_the_upgrade(cleanup):
     assert limits() == (0, 0) and not warnings(node)
 
 
-@pytest.mark.slow
-@pytest.mark.needs("release-0.4")
-def test_nothing_is_purged_while_a_member_is_too_old_to_state_its_limits(cleanup, tmp_path):
-    node, *_ = cluster_with_history(cleanup, tmp_path, OLD_0_4)
-    restart_as_leader(node, "")
-    assert kept(node) == list(AGES)
-    assert "runs a release before 0.5" in warnings(node)
-
-
 def test_unarchived_messages_of_format_4_stay_until_they_are_discarded_or_cleared(cleanup):
-    clock = Clock()
-    node = Node("[cluster]\nformat = 4\n", faults=[clock]).serving()
-    cleanup.callback(node.kill)
-    create_user(node, "ann")
-    rooms = {name: create_room(node, jid("ann"), logEnabled=name == "logged") for name in ("logged", "unlogged", "cleared")}
-    for name, room in rooms.items():
-        for number in range(26):  # one more than the discussion history holds
-            send(node, room, f"{name} {number}", "ann")
+    sample = open_sample(cleanup, "4/unarchived-messages", age=datetime.timedelta(days=2))
+    node, rooms = sample.start(), sample.facts["rooms"]
 
     def stored():
         export = node.api("GET", "/users/ann/export", own=True, headers={"Accept": "*/*"}).text
         return [export.count(f"<body>{name} ") for name in rooms]
 
-    node.halt()
-    clock.jump(datetime.timedelta(days=2))
-    resume_with(node, "")
-    eventually(lambda: run_cli(node, "cluster", "discard-unarchived", "--dry-run").returncode == 0, "format 5")
+    cli_output(node, "cluster", "discard-unarchived", "--dry-run")
     cli_output(node, "cluster", "compact")
     assert stored() == [26, 26, 26]
     assert call(node, "DELETE", archive_path(rooms["cleared"])).ok

@@ -26,6 +26,7 @@ from harness.cluster import leader, start_cluster
 from harness.faults import MIB, memory_usage
 from harness.node import SECRET, Node
 from harness.process import cpu_seconds
+from harness.samples import open_sample
 from harness.servers.mock_s3 import MockS3
 
 SCALE, ROUNDS, IDLE = float(os.environ.get("SCALE", "1")), int(os.environ.get("ROUNDS", "6")), float(os.environ.get("IDLE", "15"))
@@ -205,16 +206,15 @@ def empty_log_file(cluster: str, index: int) -> bytes:
 
 
 def measure_remote_restore(cleanup: contextlib.ExitStack) -> None:
-    """A follower would need over an hour for these files, so they are made here. Format 6 spares them the digests."""
-    node, server = Node("[cluster]\nformat = 6").serving(), MockS3()
-    cleanup.callback(node.kill)
+    """A follower would need over an hour for these files, so they are made here. An archive of format 6 spares them the digests."""
+    sample, server = open_sample(cleanup, "6/continuous-backup").folder / "archive", MockS3()
     cleanup.callback(server.stop)
     archive = S3Archive(server, "bench")
-    with BackupFollower(archive, [node], backup_key(node)):
-        archive.wait_for_bases()
+    for file in filter(pathlib.Path.is_file, sample.rglob("*")):
+        server.contents[f"bench/{file.relative_to(sample)}"] = file.read_bytes()
 
     (base,), last = archive.files("base/*"), archive.last_index()
-    cluster, stamp = base.parts[0], base.stem.split("-")[1]
+    cluster, stamp = base.parts[0], archive.files("log/*")[-1].stem.split("-")[2]
     for index in range(last + 1, last + 1 + REMOTE_FILES):
         server.contents[f"bench/{cluster}/log/{index:020}-{index:020}-{stamp}.idle"] = empty_log_file(cluster, index)
 

@@ -8,19 +8,17 @@ import pytest
 from harness.alerts import fired, scrape
 from harness.cli import run_cli
 from harness.cluster import start_cluster
-from harness.formats import LAST_RELEASE, RELEASE_0_4
 from harness.health import overview
-from harness.node import OLD_0_4
+from harness.node import OLD
 from harness.waiting import eventually
 
 # The health metrics are refreshed this often, in seconds.
 REFRESH = 5
 
 
-@pytest.mark.needs("promtool")
-@pytest.mark.parametrize("binary", [LAST_RELEASE, RELEASE_0_4])
-def test_a_rolling_upgrade_raises_no_critical_alert(cleanup, binary):
-    nodes, scrapes = start_cluster(binary=binary), []
+@pytest.mark.needs("promtool", "release")
+def test_a_rolling_upgrade_raises_no_critical_alert(cleanup):
+    nodes, scrapes = start_cluster(binary=OLD), []
     for node in nodes:
         cleanup.callback(node.kill)
 
@@ -31,8 +29,7 @@ def test_a_rolling_upgrade_raises_no_critical_alert(cleanup, binary):
 
     hold()
     for node in nodes:
-        # Release 0.4 does not say which node it has drained, which the check of the quorum needs.
-        run_cli(node, "cluster", "drain", *(["--force"] if binary == OLD_0_4 else []), check=True)
+        run_cli(node, "cluster", "drain", check=True)
         hold()
         node.halt()
         hold()
@@ -41,8 +38,7 @@ def test_a_rolling_upgrade_raises_no_critical_alert(cleanup, binary):
         hold()
     alerts = fired(scrapes)
     assert [one for one in alerts if one["severity"] == "critical"] == []
-    # Release 0.4 reports a drained node that is away like any other.
-    assert ("HearthNodeUnreachable" in {one["alertname"] for one in alerts}) == (binary == OLD_0_4)
+    assert "HearthNodeUnreachable" not in {one["alertname"] for one in alerts}
 
     # The same scrapes do raise that alert for a node that stops without a drain.
     assert run_cli(nodes[0], "cluster", "undrain").returncode == 0

@@ -1,4 +1,4 @@
-"""An archive whose log begins in the store format of the last release, and ends in the newest."""
+"""An archive whose log begins in the store format of an earlier release, and ends in the newest."""
 
 import json
 import os
@@ -13,6 +13,7 @@ from harness.contents.run import KEEPING, Contents
 from harness.formats import NEWEST_FORMAT, RELEASED_FORMAT
 from harness.node import OLD, Node
 from harness.offline import create_group, groups
+from harness.samples import open_sample
 from harness.waiting import eventually
 
 
@@ -58,6 +59,29 @@ def test_a_log_that_spans_the_upgrade_is_replayed(cleanup, tmp_path):
         assert get(restored, "/cluster")["format"] == NEWEST_FORMAT
 
     # The replay from the old base must reach the very state that the cluster has.
+    archive.add_base(tmp_path / "backup", summary)
+    report = archive.verify("--replay")
+    assert ([period["bases"] for period in report["periods"]], report["gaps"], report["problems"]) == ([2], [], [])
+
+
+def test_an_archive_of_format_6_is_continued_after_the_upgrade(cleanup, tmp_path):
+    """Its files are not linked, unlike those that follow."""
+    sample = open_sample(cleanup, "6/continuous-backup")
+    node, archive = sample.start(KEEPING), Archive(sample.folder / "archive")
+    old_groups = set(sample.facts["groups"])
+
+    with BackupFollower(archive, [node], sample.facts["key"]):
+        create_group(node, "New")
+        archive.catch_up(node)
+        summary = json.loads(cli_output(node, "backup", tmp_path / "backup", "--json"))
+        archive.catch_up(node)
+        eventually(lambda: len(get(node, "/backup/followers")["followers"]) == 1, "the follower's report")
+
+    with archive.restored(config=KEEPING) as (restored, _):
+        assert groups(restored) == old_groups | {"New"}
+    with archive.restored("--to-index", sample.facts["index"], config=KEEPING) as (restored, _):
+        assert groups(restored) == old_groups
+
     archive.add_base(tmp_path / "backup", summary)
     report = archive.verify("--replay")
     assert ([period["bases"] for period in report["periods"]], report["gaps"], report["problems"]) == ([2], [], [])

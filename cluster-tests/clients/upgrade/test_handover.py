@@ -1,18 +1,18 @@
-"""A sleeping phone moves between nodes of an earlier release and of this one."""
+"""A sleeping phone moves between nodes of the last release and of this one."""
 
 import asyncio
 
 import pytest
 
 from harness.cluster import start_cluster
-from harness.formats import LAST_RELEASE, RELEASE_0_4
+from harness.node import OLD
 from harness.xmpp.sleeper import Sleeper
 
 
-@pytest.mark.parametrize("binary", [LAST_RELEASE, RELEASE_0_4])
-def test_a_phone_catches_up_across_releases(binary):
-    nodes = start_cluster(founder=binary)
-    new, other, old = sorted(nodes, key=lambda node: node.command[0] == binary)
+@pytest.mark.needs("release")
+def test_a_phone_catches_up_across_releases():
+    nodes = start_cluster(founder=OLD)
+    new, other, old = sorted(nodes, key=lambda node: node.command[0] == OLD)
 
     async def run():
         phone = Sleeper(other)

@@ -26,8 +26,7 @@ from harness.contents import SERVICE
 from harness.contents.queries import answers
 from harness.contents.run import KEEPING, Contents, unpack
 from harness.fuzzing import throw_requests
-from harness.node import OLD_0_2, Node
-from harness.pagination import NAMES, PEOPLE, column, get, post
+from harness.node import Node
 from harness.paths import RELEASED
 from harness.released import differences, expected
 from harness.rest import create_user
@@ -158,14 +157,6 @@ class Upgrade:
         run.fill([self.nodes[node] for node in self.running()])
         self.runs.append(run)
 
-    def refuses_scopes_of_format_2(self):
-        """What an old node could not read is not written, and the caller hears why."""
-        key = {"name": "nightly", "scopes": ["backup:read"], "expires": None}
-        for node in self.nodes[1:]:
-            answer = node.api("POST", "/keys", json=key, own=True)
-            assert answer.status_code == 503 and "format 2" in answer.text, answer.text
-        assert "nightly" not in self.nodes[1].api("GET", "/keys", own=True).text
-
     def wait_for_newest_format(self):
         newest = newest_format(NEW)
         eventually(lambda: self.status().get("format") == newest, f"format {newest}")
@@ -219,8 +210,6 @@ def upgrade(cluster):
     assert told["format"] == cluster.old_format
     assert told["nextFormat"]["format"] == cluster.old_format + 1
     assert [one["id"] for one in told["nextFormat"]["waitsFor"]] == [cluster.status(0)["nodeId"]]
-    if cluster.old_format == 1:
-        cluster.refuses_scopes_of_format_2()
     cluster.replace(0, NEW, "three new nodes")
     cluster.wait_for_newest_format()
     cluster.fill()
@@ -301,29 +290,6 @@ def test_seeds_of_two_releases_form_a_cluster_and_apply_all_requests_alike(tmp_p
                 node.resume(NEW)
         cluster.wait_for_newest_format()
         cluster.same_bytes()
-    finally:
-        end(nodes)
-
-
-@pytest.mark.slow
-@pytest.mark.needs("release-0.2")
-def test_old_and_new_nodes_continue_the_sorted_lists_of_each_other():
-    nodes = start_cluster(binary=OLD_0_2)
-    try:
-        create_user(nodes[0], "ann")
-        for number, name in enumerate(NAMES):
-            post(nodes[0], "/users", {"username": f"person{number}", "password": "secret", "name": name})
-        cluster = Upgrade(nodes, newest_format(OLD_0_2))
-        path, by_code_point = f"{PEOPLE}&limit=1", sorted(NAMES)
-        old_link = get(nodes[0], path).links["next"]["url"]
-        for node in nodes:
-            assert column(nodes, path, "name") == column(nodes[::-1], path, "name") == by_code_point
-            node.halt()
-            node.resume(NEW)
-            eventually(cluster.is_whole, "a cluster of three that are up")
-        cluster.wait_for_newest_format()
-        assert column(nodes, old_link, "name") == by_code_point[1:]
-        assert column(nodes, path, "name") == NAMES
     finally:
         end(nodes)
 

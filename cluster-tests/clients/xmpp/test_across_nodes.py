@@ -29,7 +29,7 @@ from xmpp.vcards import GENDER, NODE, children, fn, legacy, publication, pubsub,
 def nodes():
     nodes = start_cluster(config=COMPACTING)
     for node in nodes:
-        eventually(lambda node=node: call(node, "PUT", "/communication-rules", json={"rules": []}).ok, "store format 4")
+        eventually(lambda node=node: call(node, "PUT", "/communication-rules", json={"rules": []}).ok, "a write at every node")
     yield nodes
     for node in nodes:
         assert node.stop() == 0, "".join(node.log)

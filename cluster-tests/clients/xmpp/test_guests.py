@@ -2,7 +2,6 @@
 
 import asyncio
 import contextlib
-import os
 import socket
 
 import pytest
@@ -11,7 +10,8 @@ from harness import uploads
 from harness.chat_api import account, archived, block, bodies, bot_account, call, online, post, ready, received, send
 from harness.cluster import start_cluster
 from harness.metrics import metric
-from harness.node import DOMAIN, OLD_0_2, Node, jid
+from harness.node import DOMAIN, Node, jid
+from harness.samples import open_sample
 from harness.waiting import TIMEOUT, eventually
 from harness.xmpp import component
 from harness.xmpp.client import HEADER, Client, Raw
@@ -416,8 +416,8 @@ def test_the_limits_count_across_nodes_and_are_freed_by_logout_and_node_death(cl
     assert (fifth.refusal, Guest(nodes[0], "127.0.0.3").refusal) == (None, "resource-constraint")
 
 
-def assert_must_be_set_again(node):
-    ready([node])
+def test_a_value_stored_in_format_2_admits_no_guest_until_it_is_set_again(cleanup):
+    node = open_sample(cleanup, "2/guests").start()
     assert not admits_guests(node)
     assert node.api("GET", f"/system/properties/{ENABLED}").json().get("value") != "true"
     node.restart()
@@ -428,37 +428,8 @@ def assert_must_be_set_again(node):
     assert Guest(node).refusal is None
 
 
-def test_a_value_stored_in_format_2_admits_no_guest_until_it_is_set_again(cleanup):
-    node = Node("[cluster]\nformat = 2\n").serving()
-    cleanup.callback(node.kill)
-    use(node, {ENABLED: "true"})
-    assert not admits_guests(node)
-    node.halt()
-    (node.data.parent / "hearth.toml").write_text("")
-    node.resume()
-    assert_must_be_set_again(node)
-
-
 def test_a_value_stored_in_format_3_survives_the_upgrade(cleanup):
-    node = Node("[cluster]\nformat = 3\n").serving()
-    cleanup.callback(node.kill)
-    use(node, {ENABLED: "true"})
-    node.halt()
-    (node.data.parent / "hearth.toml").write_text("")
-    node.resume()
-    eventually(lambda: node.api("GET", "/cluster", own=True).json()["format"] > 3, "the next format")
-    assert Guest(node).refusal is None
-
-
-@pytest.mark.slow
-@pytest.mark.needs("release-0.2")
-def test_upgrade_admits_no_guest_until_the_value_of_a_release_is_set_again(cleanup):
-    node = Node(binary=OLD_0_2).serving()
-    cleanup.callback(node.kill)
-    use(node, {ENABLED: "true"})
-    node.halt()
-    node.resume(os.environ["HEARTH_BIN"])
-    assert_must_be_set_again(node)
+    assert Guest(open_sample(cleanup, "3/guests").start()).refusal is None
 
 
 def test_a_guest_reaches_no_component_and_no_vcard_through_a_room(nodes):

@@ -5,12 +5,12 @@ from xml.etree import ElementTree
 import pytest
 
 from harness.cli import cli_output
-from harness.node import DOMAIN, Node
+from harness.node import Node
 from harness.rest import create_user
-from harness.waiting import eventually
+from harness.samples import open_sample
 from harness.xmpp.client import Raw
 from harness.xmpp.stanzas import ask, change, finish
-from xmpp.privacy import BLOCKING, PRIVACY, item, items_of, query
+from xmpp.privacy import PRIVACY, item, items_of, query
 
 INVISIBLE = "<item action='deny' order='1'><presence-out/></item>"
 
@@ -20,8 +20,8 @@ def start():
     """Starts single nodes, and stops them after the test."""
     nodes = []
 
-    def start_node(config=""):
-        nodes.append(Node(config).serving())
+    def start_node():
+        nodes.append(Node().serving())
         return nodes[-1]
 
     yield start_node
@@ -58,20 +58,9 @@ def test_all_lists_are_exported_and_imported(start, tmp_path):
     assert stored(new, "amy") == expected
 
 
-def test_a_blocklist_of_format_2_is_the_default_list(start):
-    node = start("[cluster]\nformat = 2\n")
-    create_user(node, "amy")
+def test_a_blocklist_of_format_2_is_the_default_list(cleanup):
+    node = open_sample(cleanup, "2/blocklist").start()
     amy = Raw(node).start_tls().login("amy")
-    change(amy, f"<block xmlns='{BLOCKING}'><item jid='eve@b.org'/><item jid='a.org'/></block>")
-    assert ask(amy, query(f"<list name='invisible'>{INVISIBLE}</list>"), kind="set").error == "feature-not-implemented"
-    features = ask(amy, "<query xmlns='http://jabber.org/protocol/disco#info'/>", DOMAIN).all("feature")
-    assert PRIVACY not in [one.get("var") for one in features]
+    change(amy, query("<active name='blocked'/>"))
     finish(amy)
-    expected = (["blocked"], {"blocked": [("jid", "a.org", "deny"), ("jid", "eve@b.org", "deny")]})
-    assert stored(node, "amy") == expected
-    (node.data.parent / "hearth.toml").write_text("")
-    node.restart()
-    amy = Raw(node).start_tls().login("amy")
-    eventually(lambda: not ask(amy, query("<active name='blocked'/>"), kind="set").error, "format 3")
-    finish(amy)
-    assert stored(node, "amy") == expected
+    assert stored(node, "amy") == (["blocked"], {"blocked": [("jid", "a.org", "deny"), ("jid", "eve@b.org", "deny")]})

@@ -332,7 +332,6 @@ def test_pipelined_sessions_at_three_nodes_cannot_overshoot():
     nodes = start_cluster(config="[store]\nsnapshot_log_entries = 50\n")
     try:
         prepare(nodes[0])
-        eventually(lambda: nodes[0].api("GET", "/cluster", own=True).json()["format"] >= 3, "store format 3")
         limits = {"rooms": 5, "pubsub.nodes": 5, "roster.bytes": 10_000, "messages.bytes": 10_000}
         for quota, limit in limits.items():
             set_limit(nodes[0], quota, limit)

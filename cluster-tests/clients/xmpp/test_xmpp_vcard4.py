@@ -1,16 +1,16 @@
 """vCard4 (XEP-0292) shows profiles that come from store format 2 or from LDAP."""
 
-import pathlib
 
 import pytest
 
 from harness.directory import PHOTO, company, person, renew, use
 from harness.node import Node, jid
 from harness.rest import create_user
+from harness.samples import open_sample
 from harness.servers import slapd as directory
 from harness.servers.slapd import OPEN
 from harness.waiting import eventually
-from harness.xmpp.client import Raw, wait_for_pubsub
+from harness.xmpp.client import Raw
 from harness.xmpp.stanzas import ask, change
 from xmpp.vcards import GENDER, NODE, fn, legacy, publication, pubsub, read_api, read_legacy, read_vcard4
 
@@ -21,24 +21,13 @@ def login(node, user):
     return client
 
 
-def test_items_of_store_format_2_join_the_profile():
-    node = Node("[cluster]\nformat = 2\n").serving()
-    try:
-        create_user(node, "ann")
-        wait_for_pubsub(node, "ann")
-        ann, role = login(node, "ann"), "<role><text>Cook</text></role>"
-        change(ann, legacy("<FN>Spark</FN><TITLE>Chef</TITLE>"))
-        change(ann, publication(fn("Gajim") + role + GENDER))
-        assert (read_vcard4(ann), read_legacy(ann)) == ([fn("Gajim"), role, GENDER], ["<FN>Spark</FN>", "<TITLE>Chef</TITLE>"])
-        (pathlib.Path(node.folder.name) / "hearth.toml").write_text("")
-        node.restart()
-        eventually(lambda: read_api(node, "ann") == ["<FN>Spark</FN>", "<TITLE>Chef</TITLE>", "<ROLE>Cook</ROLE>"], "the migration")
-        ann = login(node, "ann")
-        assert read_vcard4(ann) == [fn("Spark"), "<title><text>Chef</text></title>", fn("Gajim"), role, GENDER]
-        change(ann, legacy("<FN>Ann</FN>"))
-        assert read_vcard4(ann) == [fn("Ann"), GENDER]
-    finally:
-        node.stop()
+def test_items_of_store_format_2_join_the_profile(cleanup):
+    node = open_sample(cleanup, "2/two-vcards").start()
+    eventually(lambda: read_api(node, "ann") == ["<FN>Spark</FN>", "<TITLE>Chef</TITLE>", "<ROLE>Cook</ROLE>"], "the migration")
+    ann = login(node, "ann")
+    assert read_vcard4(ann) == [fn("Spark"), "<title><text>Chef</text></title>", fn("Gajim"), "<role><text>Cook</text></role>", GENDER]
+    change(ann, legacy("<FN>Ann</FN>"))
+    assert read_vcard4(ann) == [fn("Ann"), GENDER]
 
 
 @pytest.mark.needs("slapd")

@@ -14,7 +14,7 @@ from harness.waiting import eventually
 class Receiver:
     """Listens at 127.0.0.1, and answers with the next of `answers`, or else with 204."""
 
-    def __init__(self, folder: pathlib.Path) -> None:
+    def __init__(self, folder: pathlib.Path, port: int | None = None) -> None:
         key, self.certificate = folder / "key.pem", folder / "receiver.pem"
         names = ["-subj", "/CN=receiver", "-addext", "subjectAltName=IP:127.0.0.1", "-addext", "basicConstraints=critical,CA:FALSE"]
         curve = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"]
@@ -40,7 +40,7 @@ class Receiver:
             def log_message(self, *_):
                 pass
 
-        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", free_port()), Handler)
+        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", port or free_port()), Handler)
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(self.certificate, key)
         self.server.socket = context.wrap_socket(self.server.socket, server_side=True)
@@ -50,6 +50,10 @@ class Receiver:
     def delivery(self, number: int) -> tuple[dict, bytes]:
         eventually(lambda: len(self.deliveries) > number, f"delivery {number}")
         return self.deliveries[number]
+
+    def close(self) -> None:
+        self.server.shutdown()
+        self.server.server_close()
 
 
 def subjects(body: bytes) -> list[str]:
