@@ -2,8 +2,8 @@
 //!
 //! They are in UTC unless they have an offset. `console.js` shows the fields in local time.
 
-use chrono::{DateTime, NaiveDate, NaiveDateTime, NaiveTime};
-use hearth_base::clock::{DAY_MS, Timestamp};
+use hearth_base::clock::Timestamp;
+use hearth_base::iso_date::day_or_timestamp;
 use maud::{Markup, html};
 
 use super::format::formatted;
@@ -28,15 +28,18 @@ impl Bounds {
     /// # Errors
     /// A time is malformed, or the period ends before it starts.
     pub(crate) fn read(query: &Fields) -> Result<Self> {
-        let read = |name: &str, time_of_day: i64| match query.get(name) {
+        let read = |name: &str| match query.get(name) {
             "" => Ok(None),
-            text => parse(text, time_of_day).map(Some).ok_or_else(|| {
+            text => day_or_timestamp(text).map(Some).ok_or_else(|| {
                 PageError::invalid(format!(
                     "“{name}” must be a date or a time, such as 2027-01-31 or 2027-01-31T14:30."
                 ))
             }),
         };
-        match (read("from", 0)?, read("to", DAY_MS - 1)?) {
+        let from = read("from")?.map(|time| time.first);
+        let to = read("to")?.map(|time| time.last);
+
+        match (from, to) {
             (Some(from), Some(to)) if from > to => Err(PageError::invalid(
                 "The start of the period must be before its end.",
             )),
@@ -76,18 +79,4 @@ impl Bounds {
             }
         }
     }
-}
-
-/// `time_of_day`, in milliseconds, completes a date that has no time.
-fn parse(text: &str, time_of_day: i64) -> Option<Timestamp> {
-    let millis = |time: NaiveDateTime| time.and_utc().timestamp_millis();
-    let in_utc = |format| NaiveDateTime::parse_from_str(text, format).map(millis);
-    let day = |day: NaiveDate| millis(day.and_time(NaiveTime::MIN)) + time_of_day;
-    DateTime::parse_from_rfc3339(text)
-        .map(|time| time.timestamp_millis())
-        .or_else(|_| in_utc("%Y-%m-%dT%H:%M:%S"))
-        .or_else(|_| in_utc("%Y-%m-%dT%H:%M"))
-        .or_else(|_| text.parse().map(day))
-        .ok()
-        .map(Timestamp)
 }

@@ -1,9 +1,10 @@
 //! Parses times and durations in arguments.
 
-use chrono::{DateTime, NaiveDate, NaiveTime};
+use chrono::DateTime;
 use hearth_base::clock::{Timestamp, duration_seconds};
+use hearth_base::iso_date::day_or_timestamp;
 
-/// Parses a date, an RFC 3339 timestamp, or a relative time such as `12h` into Unix seconds.
+/// Parses a date, a timestamp, or a relative time such as `12h` into Unix seconds.
 ///
 /// # Errors
 /// The text is none of these.
@@ -46,7 +47,7 @@ pub(crate) fn expiry(text: &str) -> Result<Option<String>, &'static str> {
         return Ok(Some(text.to_owned()));
     }
     let from_now = duration_seconds(text).map(|seconds| Timestamp::now().seconds() + seconds);
-    let seconds = from_now.or_else(|| midnight(text));
+    let seconds = from_now.or_else(|| absolute(text));
     let expected = "expected a duration (12h, 90d), a date (2027-03-01), a timestamp (2027-03-01T09:30:00Z) or never";
     seconds.and_then(rfc3339).map(Some).ok_or(expected)
 }
@@ -62,15 +63,11 @@ fn rfc3339(seconds: i64) -> Option<String> {
 }
 
 fn seconds_at(now: i64, text: &str) -> Option<i64> {
-    if let Ok(at) = DateTime::parse_from_rfc3339(text) {
-        return Some(at.timestamp());
-    }
-    midnight(text).or_else(|| now.checked_sub(duration_seconds(text)?))
+    absolute(text).or_else(|| now.checked_sub(duration_seconds(text)?))
 }
 
-fn midnight(date: &str) -> Option<i64> {
-    let day = date.parse::<NaiveDate>().ok()?;
-    Some(day.and_time(NaiveTime::MIN).and_utc().timestamp())
+fn absolute(text: &str) -> Option<i64> {
+    Some(day_or_timestamp(text)?.first.seconds())
 }
 
 #[cfg(test)]
@@ -91,7 +88,7 @@ mod tests {
         assert_eq!(expiry("2030-03-01"), Ok(Some(midnight.into())));
         assert_eq!(expiry(exact), Ok(Some(exact.into())));
         assert_eq!(expiry("never"), Ok(None));
-        for bad in ["1y", "90", "4000000000d"] {
+        for bad in ["1y", "90", "4000000000d", "30-03-01"] {
             assert!(expiry(bad).is_err(), "{bad}");
         }
     }
@@ -101,6 +98,7 @@ mod tests {
         let read = |text| seconds_at(1_700_000_000, text);
         assert_eq!(read("2023-11-14T22:13:20Z"), Some(1_700_000_000));
         assert_eq!(read("2023-11-14T23:13:20+01:00"), Some(1_700_000_000));
+        assert_eq!(read("2023-11-14T22:13"), Some(1_699_999_980));
         assert_eq!(read("2023-11-14"), Some(1_699_920_000));
         assert_eq!(read("2h"), Some(1_699_992_800));
         for bad in ["", "h", "-1h", "2 h", "yesterday", "é"] {

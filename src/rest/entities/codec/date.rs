@@ -1,7 +1,7 @@
 //! Dates: milliseconds since the epoch internally, `xs:dateTime` in XML, a number in JSON.
 
 use chrono::{DateTime, Datelike, Timelike};
-use hearth_base::iso_date::parse_iso;
+use hearth_base::iso_date::day_or_timestamp;
 
 use super::json::Json;
 use super::scalars::Expected;
@@ -49,7 +49,7 @@ impl Date {
     ///
     /// COMPAT(openfire): an unparsable date counts as absent.
     pub fn from_xml(text: &str) -> Option<Self> {
-        iso(text.trim(), "%H:%M:%S%.f")
+        iso(text.trim())
     }
 
     /// Reads milliseconds as a number or text, ISO 8601, or an RFC 1123 date. Null, `false`
@@ -73,12 +73,9 @@ fn parse_any_format(text: &str) -> Option<Date> {
         let date = DateTime::parse_from_rfc2822(text).ok()?;
         Some(Date(date.timestamp_millis()))
     };
-    millis()
-        .or_else(|| iso(text, "%H:%M:%S%.f"))
-        .or_else(|| iso(text, "%H:%M"))
-        .or_else(rfc1123)
+    millis().or_else(|| iso(text)).or_else(rfc1123)
 }
 
-fn iso(text: &str, time: &str) -> Option<Date> {
-    parse_iso(text, time).map(Date)
+fn iso(text: &str) -> Option<Date> {
+    Some(Date(day_or_timestamp(text)?.first.millis()))
 }

@@ -1,7 +1,7 @@
 //! The criteria of a search, as the caller gives them and in validated form.
 
-use chrono::{DateTime, NaiveDate, NaiveTime};
-use hearth_base::clock::{DAY_MS, Timestamp};
+use hearth_base::clock::Timestamp;
+use hearth_base::iso_date::{Interval, day_or_timestamp};
 use hearth_base::jid::{BareJid, Domain};
 use hearth_state::messages::{Archived, archives_with};
 use hearth_state::{State, Table};
@@ -90,8 +90,8 @@ impl Filter {
         let person = |name: &str| parse_participant(name, manager, state);
         let room = |name: &str| parse_room(name, manager.backend.domain());
         let filter = Self {
-            start: parse_time(criteria.start.as_deref(), "start", 0)?,
-            end: parse_time(criteria.end.as_deref(), "end", DAY_MS - 1)?,
+            start: parse_time(criteria.start.as_deref(), "start")?.map(|time| time.first),
+            end: parse_time(criteria.end.as_deref(), "end")?.map(|time| time.last),
             participants: parse_names(&criteria.participants, "participants", person)?,
             with: parse_names(&criteria.with, "with", person)?,
             rooms: parse_names(&criteria.rooms, "rooms", room)?,
@@ -213,32 +213,17 @@ impl Filter {
     }
 }
 
-/// A day stands for the time `into_day` milliseconds after its start.
-fn parse_time(
-    text: Option<&str>,
-    field: &'static str,
-    into_day: i64,
-) -> Result<Option<Timestamp>, Invalid> {
+fn parse_time(text: Option<&str>, field: &'static str) -> Result<Option<Interval>, Invalid> {
     check_text(text, TIME_MAX, field)?;
     let Some(text) = text else {
         return Ok(None);
     };
-    let millis = match (
-        DateTime::parse_from_rfc3339(text),
-        text.parse::<NaiveDate>(),
-    ) {
-        (Ok(time), _) => time.timestamp_millis(),
-        // The parser would take 01-03-26 for a day in the year 1.
-        (_, Ok(day)) if day.to_string() == text => {
-            day.and_time(NaiveTime::MIN).and_utc().timestamp_millis() + into_day
-        }
-        _ => {
-            return Err(Invalid::Request(format!(
-                "{field} must be a day such as 2026-03-01, or a time with a zone such as 2026-03-01T09:00:00Z"
-            )));
-        }
-    };
-    Ok(Some(Timestamp(millis)))
+
+    day_or_timestamp(text).map(Some).ok_or_else(|| {
+        Invalid::Request(format!(
+            "{field} must be a day such as 2026-03-01, or a time such as 2026-03-01T09:00:00Z"
+        ))
+    })
 }
 
 fn parse_names(

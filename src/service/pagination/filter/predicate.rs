@@ -3,8 +3,8 @@
 use std::cmp::Ordering;
 use std::ops::Range;
 
-use chrono::{DateTime, Days, Months};
-use hearth_base::iso_date::parse_iso;
+use chrono::{DateTime, Months};
+use hearth_base::iso_date::day_or_timestamp;
 use hearth_state::properties::boolean;
 
 use super::{Comparison, Filter, Operator};
@@ -98,23 +98,15 @@ fn typed_operand(comparison: &Comparison, field_type: FieldType) -> Result<Opera
 
 /// The milliseconds that an ISO 8601 year, month, day or instant covers. The default zone is UTC.
 fn period(text: &str) -> Option<Range<i64>> {
-    if text.contains('T') {
-        let instant = parse_iso(text, "%H:%M:%S%.f").or_else(|| parse_iso(text, "%H:%M"))?;
-        return Some(instant..instant + 1);
-    }
-
-    let (day, months) = match text.as_bytes() {
-        [b'0'..=b'9', _, _, _] => (format!("{text}-01-01"), Some(12)),
-        [_, _, _, _, b'-', _, _] => (format!("{text}-01"), Some(1)),
-        _ => (text.to_owned(), None),
+    let (first_day, months) = match text.as_bytes() {
+        [b'0'..=b'9', _, _, _] => (format!("{text}-01-01"), 12),
+        [_, _, _, _, b'-', _, _] => (format!("{text}-01"), 1),
+        _ => return day_or_timestamp(text).map(|time| time.first.0..time.last.0 + 1),
     };
 
-    let start = DateTime::from_timestamp_millis(parse_iso(&day, "")?)?;
-    let end = match months {
-        Some(months) => start.checked_add_months(Months::new(months)),
-        None => start.checked_add_days(Days::new(1)),
-    };
-    Some(start.timestamp_millis()..end?.timestamp_millis())
+    let start = DateTime::from_timestamp_millis(day_or_timestamp(&first_day)?.first.0)?;
+    let end = start.checked_add_months(Months::new(months))?;
+    Some(start.timestamp_millis()..end.timestamp_millis())
 }
 
 impl Predicate {
