@@ -3,7 +3,7 @@
 
 use std::io::{self, BufRead, BufReader, Read};
 
-use encoding_rs::{Decoder, Encoding, UTF_8};
+use encoding_rs_io::DecodeReaderBytesBuilder;
 use flate2::read::MultiGzDecoder;
 
 const BUFFER_BYTES: usize = 256 << 10;
@@ -24,35 +24,31 @@ impl Input {
     /// # Errors
     /// The file cannot be read, or its compressed data is damaged.
     pub(crate) fn new(file: impl Read + 'static) -> io::Result<Self> {
-        let mut inner = decompress(Box::new(BufReader::with_capacity(BUFFER_BYTES, file)))?;
+        let unpacked = decompress(Box::new(BufReader::with_capacity(BUFFER_BYTES, file)))?;
 
-        let start = inner.fill_buf()?;
-        let (encoding, bom_len) = Encoding::for_bom(start).unwrap_or((UTF_8, 0));
-        inner.consume(bom_len);
-        if encoding != UTF_8 {
-            let decoded = Utf16Decoder {
-                inner,
-                decoder: encoding.new_decoder_without_bom_handling(),
-                pending: Vec::new(),
-                position: 0,
-                is_eof: false,
-            };
-            inner = Box::new(BufReader::with_capacity(BUFFER_BYTES, decoded));
-        }
+        // Only UTF-16 is decoded here. A dump can declare any other charset, and can hold binary data.
+        let decoded = DecodeReaderBytesBuilder::new()
+            .strip_bom(true)
+            .utf8_passthru(true)
+            .build(unpacked);
 
         Ok(Self {
-            inner,
+            inner: Box::new(BufReader::with_capacity(BUFFER_BYTES, decoded)),
             is_crlf: None,
             has_pending_cr: false,
         })
     }
 
-    /// Peeks at the first bytes, as many as one read returns.
+    /// The first bytes, by which the kind of file is recognized.
     ///
     /// # Errors
-    /// The file cannot be read.
-    pub(crate) fn start(&mut self) -> io::Result<&[u8]> {
-        self.inner.fill_buf()
+    /// Nothing can be read. Later damage is left to the file's parser, which can say more about it.
+    pub(crate) fn start(self) -> io::Result<Vec<u8>> {
+        let mut start = Vec::new();
+        match self.inner.take(BUFFER_BYTES as u64).read_to_end(&mut start) {
+            Err(error) if start.is_empty() => Err(error),
+            _ => Ok(start),
+        }
     }
 }
 
@@ -118,38 +114,6 @@ impl Read for Input {
     }
 }
 
-/// Decodes UTF-16 to UTF-8.
-struct Utf16Decoder {
-    inner: Box<dyn BufRead>,
-    decoder: Decoder,
-    pending: Vec<u8>,
-    position: usize,
-    is_eof: bool,
-}
-
-impl Read for Utf16Decoder {
-    fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
-        while self.position == self.pending.len() && !self.is_eof {
-            let bytes = self.inner.fill_buf()?;
-            let taken = bytes.len().min(BUFFER_BYTES);
-            self.is_eof = bytes.is_empty();
-            self.pending.resize(BUFFER_BYTES * 2, 0);
-            let (_, read, written, _) =
-                self.decoder
-                    .decode_to_utf8(&bytes[..taken], &mut self.pending, self.is_eof);
-            self.pending.truncate(written);
-            self.position = 0;
-            self.inner.consume(read);
-        }
-
-        let rest = &self.pending[self.position..];
-        let count = rest.len().min(buf.len());
-        buf[..count].copy_from_slice(&rest[..count]);
-        self.position += count;
-        Ok(count)
-    }
-}
-
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
@@ -190,6 +154,19 @@ mod tests {
         ] {
             assert_eq!(read(&saved), text);
         }
+    }
+
+    #[test]
+    fn the_start_does_not_depend_on_how_the_bytes_arrive() {
+        let members = [&b"\xfe"[..], b"\xff\0<\0", b"a\0>"].map(gzip);
+        let input = Input::new(io::Cursor::new(members.concat())).unwrap();
+        assert_eq!(input.start().unwrap(), b"<a>");
+    }
+
+    #[test]
+    fn other_charsets_pass_unchanged() {
+        let input = Input::new(&b"\xef\xbb\xbfJ\xf6rg"[..]).unwrap();
+        assert_eq!(input.start().unwrap(), b"J\xf6rg");
     }
 
     #[test]

@@ -79,7 +79,7 @@ impl DumpFormat {
             return of_folder(path);
         }
         let file = File::open(path).map_err(|error| with_path(&error))?;
-        let mut input = Input::new(file).map_err(|error| with_path(&error))?;
+        let input = Input::new(file).map_err(|error| with_path(&error))?;
         let start = input.start().map_err(|error| with_path(&error))?;
 
         let problem = |reason: &str| DumpError::new(format!("{} {reason}", path.display()));
@@ -112,7 +112,7 @@ impl DumpFormat {
             ));
         }
 
-        let dialect = Dialect::detect(start);
+        let dialect = Dialect::detect(&start);
         if dialect != Dialect::SqlServer && !SQL_MARKERS.iter().any(|words| text.contains(words)) {
             return Err(problem(
                 "is not a database dump: create one with pg_dump or mysqldump, or use Openfire's embedded-db folder",

@@ -152,19 +152,14 @@ def test_conflicting_rows_summary_rows_and_error_values_change_nothing(node):
 
 
 @pytest.mark.parametrize(("encoding", "name"), [("windows-1251", "Иван Петров"), ("shift_jis", "佐藤 太郎"), ("gbk", "王芳")])
-def test_a_legacy_encoding_must_be_named(node, cli, encoding, name):
+def test_a_legacy_encoding_can_be_named(node, cli, encoding, name):
     table = f"username,name\r\nann,{name}\r\n".encode(encoding)
-    status, said = cli("user import --yes", table)
-    assert status == 1 and "--encoding" in said, said
+    status, said = cli("user import --dry-run", table)
+    assert status == 0 and "is a guess" in said and "--encoding" in said, said
     assert cli("user import --yes", table, "--encoding", encoding)[0] == 0
     assert user(node, "ann")["name"] == name
     assert post(node, table.replace(b"ann", b"bob"), content_type=f'text/csv; Charset="{encoding}"').status_code == 200
     assert user(node, "bob")["name"] == name
-
-
-def test_other_text_that_passes_for_windows_1252_gets_a_warning(cli):
-    status, said = cli("user import --dry-run", "username,name\nann,田中 太郎\n".encode("shift_jis"))
-    assert status == 0 and "windows-1252 is a guess" in said and "--encoding" in said and "name = “c’†" in said, said
 
 
 def test_a_guessed_encoding_is_reported_with_the_rows_that_depend_on_it(node, cli):

@@ -39,9 +39,9 @@ pub enum CsvError {
     )]
     NoColumns,
     #[error(
-        "line {0} is not UTF-8, and the encoding cannot be detected (or the file mixes encodings): save the file as UTF-8, or name its encoding (--encoding, encoding= in the API, or Encoding in the console)"
+        "line {0} is not UTF-8, but other lines are: save the file as UTF-8, or name its encoding (--encoding, encoding= in the API, or Encoding in the console)"
     )]
-    UnknownEncoding(u64),
+    MixedEncodings(u64),
     #[error(
         "line {0} is not valid {1}: name the file's encoding (--encoding, encoding= in the API, or Encoding in the console)"
     )]

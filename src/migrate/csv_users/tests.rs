@@ -1,6 +1,6 @@
 #![allow(clippy::unwrap_used)]
 
-use encoding_rs::WINDOWS_1252;
+use encoding_rs::{SHIFT_JIS, WINDOWS_1251, WINDOWS_1252};
 
 use super::*;
 
@@ -54,6 +54,30 @@ fn a_list_parses_the_same_in_every_encoding_and_layout() {
 }
 
 #[test]
+fn a_legacy_encoding_is_guessed_with_a_warning() {
+    let western = "Søren,Åsa,François,Müller,Muñoz,Hélène,Loïc,Inês,Þóra";
+    let single_rows = western.split(',').map(|name| (WINDOWS_1252, name));
+    for (encoding, names) in single_rows.chain([
+        (WINDOWS_1252, western),
+        (WINDOWS_1251, "Иван Петров,Анна Смирнова"),
+        (SHIFT_JIS, "佐藤 花子,田中 さくら,山田 太郎"),
+    ]) {
+        let rows = names.split(',').enumerate();
+        let rows: Vec<String> = rows.map(|(n, name)| format!("u{n},{name}")).collect();
+        let text = format!("username,name\r\n{}\r\n", rows.join("\r\n"));
+
+        let list = CsvUserList::read(&encoding.encode(&text).0, None).unwrap();
+        let read: Vec<&str> = list
+            .users
+            .iter()
+            .filter_map(|user| user.name.as_deref())
+            .collect();
+        assert_eq!(read.join(","), names);
+        assert!(list.warnings[0].contains("is a guess"), "{names}");
+    }
+}
+
+#[test]
 fn names_are_derived_from_the_available_columns() {
     assert_eq!(
         parsed(b"Name;Vorname;Mail\nHolt;Mira;Mira.H@x.org\n"),
@@ -91,7 +115,7 @@ fn ambiguous_input_is_an_error() {
                 .collect::<Vec<_>>()
                 .as_slice()
         ),
-        CsvError::UnknownEncoding(3)
+        CsvError::MixedEncodings(3)
     );
 }
 

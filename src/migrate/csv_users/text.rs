@@ -2,7 +2,8 @@
 
 use std::borrow::Cow;
 
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
 use super::CsvError;
 
@@ -10,10 +11,9 @@ use super::CsvError;
 pub const SNIFF_BYTES: usize = 4096;
 /// The magic numbers of ZIP (.xlsx, .ods) and of compound files (.xls).
 const WORKBOOK_MAGIC: [&[u8]; 2] = [b"PK\x03\x04", b"\xD0\xCF\x11\xE0\xA1\xB1"];
-/// Western European text never has this many non-ASCII letters in a row.
-const NON_LATIN_RUN: usize = 4;
-/// The bytes that windows-1252 leaves unassigned.
-const UNASSIGNED: [u8; 5] = [0x81, 0x8D, 0x8F, 0x90, 0x9D];
+/// Makes the detector prefer windows-1252 to other Latin encodings. A short list has too few letters to tell
+/// them apart, and Hélène would become Hélčne.
+const WESTERN_DOMAIN: &[u8] = b"fr";
 
 pub(crate) struct Decoded<'b> {
     pub text: Cow<'b, str>,
@@ -56,10 +56,9 @@ pub(crate) fn decode<'b>(
         return Err(CsvError::Workbook);
     }
 
-    let is_utf8 = || !bytes.is_ascii() && std::str::from_utf8(bytes).is_ok();
     let (encoding, bom_len) = match (Encoding::for_bom(bytes), declared) {
         (Some(marked), _) => marked,
-        (None, Some(declared)) if declared.is_single_byte() && is_utf8() => {
+        (None, Some(declared)) if declared.is_single_byte() && is_utf8_beyond_ascii(bytes) => {
             return Err(CsvError::DeclaredLegacy(declared.name()));
         }
         (None, Some(declared)) => (declared, 0),
@@ -79,7 +78,7 @@ pub(crate) fn decode<'b>(
         ));
     }
 
-    let is_guess = declared.is_none() && encoding == WINDOWS_1252;
+    let is_guess = declared.is_none() && ![UTF_8, UTF_16LE, UTF_16BE].contains(&encoding);
     Ok(Decoded {
         text,
         encoding,
@@ -114,18 +113,20 @@ fn detect(bytes: &[u8]) -> Result<&'static Encoding, CsvError> {
         return Ok(UTF_8);
     };
 
-    // The remaining guess is windows-1252. It is not made if the bytes point to anything else.
-    let has_utf8 = bytes.utf8_chunks().any(|chunk| !chunk.valid().is_ascii());
-    let mut runs = bytes.windows(NON_LATIN_RUN);
-    // 0xA0 is the no-break space.
-    let is_non_latin = runs.any(|run| run.iter().all(|byte| !byte.is_ascii() && *byte != 0xA0));
-    match has_utf8 || is_non_latin || bytes.iter().any(|byte| UNASSIGNED.contains(byte)) {
-        true => Err(CsvError::UnknownEncoding(line_at(
-            bytes,
-            error.valid_up_to(),
-        ))),
-        false => Ok(WINDOWS_1252),
+    // No single encoding is right for a UTF-8 file to which another program has added lines.
+    let mut lines = bytes.split(|byte| b"\r\n".contains(byte));
+    if lines.any(is_utf8_beyond_ascii) {
+        let line = line_at(bytes, error.valid_up_to());
+        return Err(CsvError::MixedEncodings(line));
     }
+
+    let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
+    detector.feed(bytes, true);
+    Ok(detector.guess(Some(WESTERN_DOMAIN), Utf8Detection::Deny))
+}
+
+fn is_utf8_beyond_ascii(bytes: &[u8]) -> bool {
+    !bytes.is_ascii() && std::str::from_utf8(bytes).is_ok()
 }
 
 fn line_at(bytes: &[u8], offset: usize) -> u64 {

@@ -87,17 +87,13 @@ impl<R: Read> Scanner<R> {
         Ok(scanner)
     }
 
+    /// Reads a whole buffer, because the dialect is detected from the first one.
     fn fill(&mut self) -> io::Result<bool> {
-        self.buffer.resize(BUFFER_BYTES, 0);
+        self.buffer.clear();
         self.at = 0;
-        let read = loop {
-            match self.input.read(&mut self.buffer) {
-                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                read => break read?,
-            }
-        };
-        self.buffer.truncate(read);
-        Ok(read > 0)
+
+        let mut next = self.input.by_ref().take(BUFFER_BYTES as u64);
+        Ok(next.read_to_end(&mut self.buffer)? > 0)
     }
 
     pub(crate) fn peek(&mut self) -> io::Result<Option<u8>> {

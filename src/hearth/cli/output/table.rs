@@ -2,9 +2,11 @@
 
 use std::io::{self, Write};
 
+use unicode_width::UnicodeWidthStr;
+
 /// The number of rows that determine the column widths. Later rows are streamed.
 const MEASURED_ROWS: usize = 1000;
-/// The maximum cell width on a terminal, in characters.
+/// The maximum cell width on a terminal, in columns. An East Asian character takes two.
 const MAX_CELL_WIDTH: usize = 60;
 
 /// Where the output goes.
@@ -85,7 +87,7 @@ fn widths(rows: &[Vec<String>]) -> Vec<usize> {
     let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
     let width = |column: usize| {
         let cells = rows.iter().filter_map(|row| row.get(column));
-        let longest = cells.map(|cell| cell.chars().count()).max();
+        let longest = cells.map(|cell| cell.width()).max();
         longest.unwrap_or(0).min(MAX_CELL_WIDTH)
     };
     (0..columns).map(width).collect()
@@ -95,21 +97,25 @@ fn aligned(row: &[String], widths: &[usize]) -> String {
     let mut line = String::new();
     for (cell, width) in row.iter().zip(widths) {
         let cell = match cell.as_str() {
-            "" => "-",
-            cell => cell,
+            "" => "-".to_owned(),
+            cell => shortened(cell),
         };
-        let length = cell.chars().count();
-        if length > MAX_CELL_WIDTH {
-            line.extend(cell.chars().take(MAX_CELL_WIDTH - 1));
-            line.push('…');
-        } else {
-            line.push_str(cell);
-        }
-        let gap = width.saturating_sub(length) + 2;
+        line.push_str(&cell);
+        let gap = width.saturating_sub(cell.width()) + 2;
         line.extend(std::iter::repeat_n(' ', gap));
     }
     line.truncate(line.trim_end().len());
     line
+}
+
+fn shortened(cell: &str) -> String {
+    if cell.width() <= MAX_CELL_WIDTH {
+        return cell.to_owned();
+    }
+
+    let starts = cell.char_indices().map(|(end, _)| &cell[..end]);
+    let fitting = starts.take_while(|start| start.width() < MAX_CELL_WIDTH);
+    format!("{}…", fitting.last().unwrap_or_default())
 }
 
 #[cfg(test)]
@@ -138,6 +144,17 @@ mod tests {
         assert_eq!(piped, format!("NAME\tEMAIL\nmira\t\njo\t{long}\n"));
         let coloured = printed(Destination::Terminal { colour: true }, &[]);
         assert_eq!(coloured, "\u{1b}[1mNAME  EMAIL\u{1b}[0m\n");
+    }
+
+    #[test]
+    fn wide_and_combining_characters_keep_the_columns_aligned() {
+        let long = "山".repeat(40);
+        let rows = [["山田太郎", "a"], ["Zoe\u{308}", &long]];
+        let cut = format!("{}…", "山".repeat(29));
+        assert_eq!(
+            printed(Destination::Terminal { colour: false }, &rows),
+            format!("NAME      EMAIL\n山田太郎  a\nZoe\u{308}       {cut}\n")
+        );
     }
 
     #[test]
