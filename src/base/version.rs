@@ -30,7 +30,7 @@ pub fn with_commit() -> String {
     format!("{VERSION}+{}", commit())
 }
 
-/// The release in a version that a node reported. Nodes before 0.3.0 report no commit.
+/// The release in a version that a node reported.
 pub fn without_commit(reported: &str) -> &str {
     reported
         .split_once('+')

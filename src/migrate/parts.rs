@@ -37,8 +37,6 @@ impl FromStr for Part {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        // The former name is still accepted.
-        let text = if text == "contacts" { "rosters" } else { text };
         let found = Self::ALL.iter().find(|(_, name)| *name == text);
         let names = Self::ALL.map(|(_, name)| name).join(", ");
         found
@@ -109,7 +107,7 @@ mod tests {
         assert!(most.has(Part::Messages) && !most.has(Part::History));
         assert_eq!("groups".parse(), Ok(Part::Groups));
         assert_eq!("rosters".parse(), Ok(Part::Contacts));
-        assert_eq!("contacts".parse(), Ok(Part::Contacts));
+        assert_eq!("rosters".parse(), Ok(Part::Contacts));
         assert!("group".parse::<Part>().is_err());
     }
 }

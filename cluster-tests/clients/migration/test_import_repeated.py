@@ -91,7 +91,7 @@ def test_a_room_that_was_missing_gets_its_history_before_newer_messages(empty, t
     room = [{"serviceid": 1, "roomid": 1, "name": "tea", "logenabled": 1}]
     dump = write_dump(tmp_path, EXTERNAL_USERS, ofmessagearchive=past, ofmucservice=SERVICE, ofmucroom=room, ofmucconversationlog=said)
     create_user(empty, "ann")
-    assert counts(run(empty, dump, "--yes", "--without", "rooms")["messages"]) == {"new": 1, "skipped": 1}
+    assert counts(run(empty, dump, "--yes", "--exclude", "rooms")["messages"]) == {"new": 1, "skipped": 1}
     run(empty, dump, "--yes", "--only", "rooms")
 
     def join():

@@ -25,7 +25,7 @@ from harness.waiting import TIMEOUT
 from harness.xmpp.client import Raw
 from harness.xmpp.device import Device
 
-# tests/rest/documentation.rs runs the curl blocks of these pages, and also compares their output.
+# in-process/src/rest/documentation.rs runs the curl blocks of these pages, and also compares their output.
 CURL_PAGES = ("README.md", *(f"docs/guides/{name}.md" for name in ("api", "api-keys", "api-writes", "api-lists", "jobs", "change-feed")))
 
 # The start of a command, as a regular expression: why it is not run here, and the test in cluster-tests that covers it, if any.
@@ -47,7 +47,7 @@ NOT_RUN = {
     "HEARTH_BIN=|HEARTH_FORMAT=": ("rewrites the stores of a release", "clients/upgrade/test_released.py"),
     r"HEARTH_KEY=\S+ python3 docs/tutorial/": ("runs until it is stopped", "clients/chat/test_tutorial.py"),
     "hearth serve": ("listens on the default ports", "tests/deploy/service.rs"),
-    r"HEARTH_API_SECRET=\S+ hearth serve .*--restore-access": ("listens on the default ports", "tests/rest/requests.rs"),
+    r"HEARTH_API_SECRET=\S+ hearth serve .*--restore-access": ("listens on the default ports", "tests/rest/restarts.rs"),
     "hearth certificate (set|delete)|certbot|lego": ("needs a certificate for the domain", "clients/auth/test_tls.py"),
     "hearth directory (check|sync)": ("needs an LDAP server", "clients/directory/test_directory_identity.py"),
     "make cluster|pkill -9 -f data/cluster/": ("needs a cluster on the default ports", None),
@@ -347,7 +347,7 @@ def unknown_words(arguments):
 
 
 def test_aliases_and_misspellings_are_detected():
-    assert unknown_words(["user", "appoint", "mira"]) == ["appoint"]
+    assert unknown_words(["user", "rm", "mira"]) == ["rm"]
     assert unknown_words(["import", "a.sql", "--without=rooms", "--check"]) == ["--without"]
     assert unknown_words(["backup", "verify", "a", "--keep", "7"]) == ["--keep"]
 

@@ -4,7 +4,6 @@
 
 pub mod health;
 pub mod journal;
-mod legacy_targets;
 pub mod metrics;
 pub mod output;
 mod rate_limit;
@@ -90,9 +89,8 @@ pub(crate) fn parse_filter(text: &str) -> Result<Targets, String> {
             _ => return Err(format!("{directive:?} is none of the levels error, warn, info, debug and trace; a target needs one, as in {directive}=debug")),
         });
     }
-    legacy_targets::translate(&directives.join(","))
-        .parse()
-        .map_err(|error| format!("{error}"))
+    let filter = directives.join(",");
+    filter.parse().map_err(|error| format!("{error}"))
 }
 
 /// The format of the lines, after `auto` was resolved.
@@ -213,14 +211,6 @@ mod tests {
         assert_eq!(style(LogFormat::Auto, false), OutputStyle::Json);
         assert_eq!(style(LogFormat::Human, false), OutputStyle::Plain);
         assert_eq!(style(LogFormat::Json, true), OutputStyle::Json);
-    }
-
-    #[test]
-    fn a_filter_with_legacy_targets_selects_the_crates() {
-        let targets = filter(Some("info,hearth::raft=debug"), &Log::default()).unwrap();
-        assert!(targets.would_enable("hearth_raft::node", &Level::DEBUG));
-        assert!(targets.would_enable("hearth_store::writer", &Level::DEBUG));
-        assert!(!targets.would_enable("hearth_rest::server", &Level::DEBUG));
     }
 
     #[test]

@@ -30,7 +30,6 @@ use super::checksums::{Comparison, compare};
 use super::incidents::{IncidentKey, Observation};
 use super::quorum::{Voter, Voters};
 use super::restart::MAX_LAG;
-pub use super::status::names::{NodeLocation, display_names};
 use super::status::zones::ZoneReport;
 use super::status::{MemberStatus, Overview};
 
@@ -205,7 +204,7 @@ impl Verdict {
     }
 
     /// Runs only the checks of quorum, progress, members, lag and checksums.
-    pub fn of_replication(members: &[MemberView], has_quorum: bool) -> Self {
+    fn of_replication(members: &[MemberView], has_quorum: bool) -> Self {
         let mut verdict = Self {
             individual: members.iter().filter_map(individual_message).collect(),
             members: members.len(),

@@ -1,11 +1,11 @@
 //! The verdicts of clusters with one problem each.
 
-use hearth_base::clock::DAY;
 use hearth_base::worker::WorkerStatus;
 use uuid::Uuid;
 
 use super::*;
 use crate::status::NodeReport;
+use crate::status::names::display_names;
 
 const NOW: Timestamp = Timestamp(1_800_000_000_000);
 
@@ -191,12 +191,6 @@ fn each_check_has_its_severity_and_only_warnings_are_healthy() {
             second(all).disk[0] = 9 << 20
         }),
         (Check::Clock, Warning, |all| second(all).clock_ahead = -3000),
-        (Check::Certificate, Warning, |all| {
-            second(all).certificate_expiry = Some(NOW.later(DAY));
-        }),
-        (Check::Certificate, Critical, |all| {
-            second(all).certificate_expiry = Some(NOW.earlier(DAY));
-        }),
         (Check::Workers, Warning, |all| {
             second(all).workers = failing(60)
         }),

@@ -118,11 +118,11 @@ impl Cluster {
 }
 
 /// The host, the address and the id of a node.
-pub type NodeLocation<'n> = (Option<&'n str>, Option<&'n str>, u64);
+pub(crate) type NodeLocation<'n> = (Option<&'n str>, Option<&'n str>, u64);
 
 /// Display names for nodes: the host name, with the port if several nodes share a host. Nodes that
 /// share both are named by their addresses.
-pub fn display_names(nodes: &[NodeLocation]) -> Vec<String> {
+pub(crate) fn display_names(nodes: &[NodeLocation]) -> Vec<String> {
     fn port(address: Option<&str>) -> Option<&str> {
         address?.rsplit(':').next()
     }

@@ -59,16 +59,6 @@ impl Call {
         let text = "Nothing was undone, because this has been changed again in the meantime.";
         Err(PageError::new(StatusCode::CONFLICT, text))
     }
-
-    /// Refuses a form of release 0.6 that has a password among other fields. A page from before an upgrade can send it.
-    pub(crate) fn refuse_password_field(&self) -> Result<()> {
-        match self.form.has("password") {
-            true => Err(PageError::invalid(
-                "Nothing was changed: this form is from an earlier release. Check it, and submit it again.",
-            )),
-            false => Ok(()),
-        }
-    }
 }
 
 /// The field of an Undo form for [`Call::check_undoable`].

@@ -400,13 +400,9 @@ async fn show_form_again(
     )
 }
 
-/// A [`Flash`] in its cookie. Release 0.6 reads those without the last field.
+/// A [`Flash`] in its cookie. Release 0.7 omits the last field if it is false.
 #[derive(Serialize, Deserialize)]
-struct StoredFlash(
-    String,
-    Option<Undo>,
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")] bool,
-);
+struct StoredFlash(String, Option<Undo>, #[serde(default)] bool);
 
 fn encode_flash(call: &Call, flash: Flash) -> String {
     let mut stored = StoredFlash(flash.text, flash.undo, flash.is_warning);

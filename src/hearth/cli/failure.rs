@@ -65,10 +65,6 @@ pub(crate) fn status_of(failure: &Failure) -> Status {
     refusal.map_or(Status::Failed, |refusal| refusal.status)
 }
 
-pub(crate) fn is_not_found(failure: &Failure) -> bool {
-    status_of(failure) == Status::NotFound
-}
-
 /// Whether a node has responded with this error.
 pub(crate) fn is_error(failure: &Failure, kind: ErrorKind) -> bool {
     let response = failure
@@ -77,11 +73,6 @@ pub(crate) fn is_error(failure: &Failure, kind: ErrorKind) -> bool {
     response.is_some_and(|(status, exception)| {
         kind.status() == *status && kind.exception() == exception
     })
-}
-
-/// Whether the node's release lacks the endpoint.
-pub(crate) fn is_unknown_endpoint(failure: &Failure) -> bool {
-    is_error(failure, ErrorKind::NotFound) || is_error(failure, ErrorKind::MethodNotAllowed)
 }
 
 /// Tells the user about a command that succeeds, but probably not as intended.

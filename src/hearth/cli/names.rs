@@ -9,9 +9,9 @@ use std::collections::BTreeSet;
 use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_rest::handlers as api;
 use hearth_service::names::{Directory, Doubt, Field, Named};
-use serde::de::{DeserializeOwned, IgnoredAny};
+use serde::de::IgnoredAny;
 
-use super::client::{ApiRequest, Client};
+use super::client::Client;
 use super::failure::warn;
 use super::responses::{CallerIdentity, Groups};
 use super::{Failure, request};
@@ -32,26 +32,26 @@ enum Problem {
 }
 
 impl<'c> RemoteNames<'c> {
-    /// `None` at a node of release 0.5, which does not tell its domain.
-    pub(crate) fn connect(client: &'c Client) -> Result<Option<Self>, Failure> {
-        let identity =
-            read_if_allowed::<CallerIdentity>(client, &request::to(&api::permissions::WHOAMI))?;
-        let Some(domain) = identity.and_then(|identity| identity.domain) else {
-            return Ok(None);
-        };
+    pub(crate) fn connect(client: &'c Client) -> Result<Self, Failure> {
+        let request = request::to(&api::permissions::WHOAMI);
+        let identity: CallerIdentity = client.execute(&request)?.json()?;
 
-        Ok(Some(Self {
+        Ok(Self {
             client,
-            own: Domain::parse(&domain)?,
+            own: Domain::parse(&identity.domain)?,
             groups: OnceCell::new(),
             problem: RefCell::default(),
-        }))
+        })
     }
 
     /// `None` if the caller may not list the groups.
     pub(crate) fn groups(&self) -> Result<Option<&BTreeSet<String>>, Failure> {
         if self.groups.get().is_none() {
-            let listing = read_if_allowed::<Groups>(self.client, &request::to(&api::groups::LIST))?;
+            let response = self.client.send(&request::to(&api::groups::LIST))?;
+            let listing: Option<Groups> = match response.status() {
+                403 => None,
+                _ => Some(response.success()?.json()?),
+            };
             let names =
                 listing.map(|listing| listing.groups.into_iter().map(|group| group.name).collect());
             self.groups.get_or_init(|| names);
@@ -123,7 +123,7 @@ impl Directory for RemoteNames<'_> {
 pub(crate) struct Resolver<'c> {
     client: &'c Client,
     field: Field,
-    names: OnceCell<Option<RemoteNames<'c>>>,
+    names: OnceCell<RemoteNames<'c>>,
 }
 
 impl<'c> Resolver<'c> {
@@ -145,7 +145,7 @@ impl<'c> Resolver<'c> {
             let names = RemoteNames::connect(self.client)?;
             self.names.get_or_init(|| names);
         }
-        Ok(self.names.get().and_then(Option::as_ref))
+        Ok(self.names.get())
     }
 
     /// The text to send for a name that is to be stored.
@@ -182,17 +182,5 @@ impl<'c> Resolver<'c> {
                 Some(named) => named.exact(own),
             },
         )
-    }
-}
-
-/// `None` if the caller may not call the endpoint, or the node does not have it.
-fn read_if_allowed<T: DeserializeOwned>(
-    client: &Client,
-    request: &ApiRequest,
-) -> Result<Option<T>, Failure> {
-    let response = client.send(request)?;
-    match response.status() {
-        403 | 404 => Ok(None),
-        _ => response.success()?.json().map(Some),
     }
 }

@@ -4,10 +4,8 @@
 //! crate can read itself are in [`hearth_rest::bodies`].
 
 use serde::de::{DeserializeOwned, Error, IgnoredAny};
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Deserializer};
 use serde_json::Value;
-
-use super::verb::JsonObject;
 
 /// An item that a command both reads and prints. It is printed as received, with the fields that `T` lacks.
 pub(crate) struct Received<T> {
@@ -63,8 +61,7 @@ pub(crate) struct FeedGap {
 /// `GET /whoami`
 #[derive(Deserialize)]
 pub(crate) struct CallerIdentity {
-    /// Release 0.5 omits it.
-    pub domain: Option<String>,
+    pub domain: String,
 }
 
 /// `GET /groups`
@@ -100,18 +97,6 @@ pub(crate) struct RoomResults {
     pub failure: Vec<IgnoredAny>,
 }
 
-/// `GET /webhooks/{webhook}`
-#[derive(Deserialize)]
-pub(crate) struct Webhook {
-    /// Whether the node knows the field `reach`, which can be null.
-    #[serde(default, rename = "reach", deserialize_with = "is_present")]
-    pub reports_reach: bool,
-}
-
-fn is_present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<bool, D::Error> {
-    IgnoredAny::deserialize(deserializer).map(|_| true)
-}
-
 /// The members in `GET /cluster`, as received.
 #[derive(Deserialize)]
 pub(crate) struct ClusterNodes {
@@ -121,18 +106,7 @@ pub(crate) struct ClusterNodes {
 /// The background tasks in `GET /cluster`.
 #[derive(Deserialize)]
 pub(crate) struct ClusterWorkers {
-    /// `None` from a release that does not report them.
-    pub workers: Option<Vec<Worker>>,
-}
-
-#[derive(Deserialize, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct Worker {
-    pub node: u64,
-    /// `None` from a release whose nodes have no names.
-    pub node_name: Option<String>,
-    #[serde(flatten)]
-    other_fields: JsonObject,
+    pub workers: Vec<Value>,
 }
 
 #[cfg(test)]
@@ -150,14 +124,5 @@ mod tests {
 
         assert_eq!(received.fields.jid, "mira@example.org");
         assert_eq!(received.json, contact);
-    }
-
-    #[test]
-    fn a_null_reach_differs_from_a_missing_one() {
-        let reports_reach = |json| Webhook::deserialize(json).unwrap().reports_reach;
-
-        assert!(reports_reach(json!({ "reach": null })));
-        assert!(reports_reach(json!({ "reach": { "unlimited": true } })));
-        assert!(!reports_reach(json!({})));
     }
 }

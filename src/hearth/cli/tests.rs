@@ -1,4 +1,4 @@
-//! Checks that the commands and options in the documentation exist, and that former names work.
+//! Checks that the commands and options in the documentation exist, and that the released ones remain.
 #![allow(clippy::unwrap_used, clippy::panic)]
 
 use std::fs;
@@ -111,38 +111,19 @@ fn the_examples_are_complete_commands_with_current_names() {
 }
 
 #[test]
-fn former_names_are_aliases_of_the_current_ones() {
+fn a_verb_has_synonyms() {
     let parse = |typed: &str| {
         let matches = command().try_get_matches_from(words(&format!("hearth {typed}")));
         matches.unwrap_or_else(|error| panic!("{typed}\n{error}"))
     };
-    for (former, current) in [
-        ("contact list ann", "roster list ann"),
-        ("room destroy tea", "room delete tea"),
+    for (synonym, verb) in [
         ("room rm tea", "room delete tea"),
         ("rule update 1", "rule edit 1"),
         ("federation domain ls", "federation domain list"),
         ("context view a", "context show a"),
-        ("directory renew", "directory sync"),
-        (
-            "user appoint ann --administrator",
-            "user grant ann --administrator",
-        ),
-        ("user dismiss ann", "user revoke ann"),
-        ("user rights", "user permissions"),
-        ("user end-device ann 1", "user revoke-device ann 1"),
-        ("user end-devices ann", "user revoke-devices ann"),
-        ("session end ann", "session close ann"),
-        (
-            "user import a.csv --most 9",
-            "user import a.csv --max-removals 9",
-        ),
-        (
-            "import a.sql --without rooms",
-            "import a.sql --exclude rooms",
-        ),
+        ("session rm ann", "session close ann"),
     ] {
-        assert_eq!(parse(former), parse(current), "{former}");
+        assert_eq!(parse(synonym), parse(verb), "{synonym}");
     }
 }
 
@@ -176,7 +157,7 @@ fn an_ambiguous_synonym_is_no_command() {
     assert_eq!(error.kind(), ErrorKind::InvalidSubcommand);
 }
 
-/// Each line is a command with its options. `=` marks those that need a value.
+/// Each line is a command in the help of the last release, with its options. `=` marks those that need a value.
 #[test]
 fn the_released_commands_and_options_remain() {
     let mut root = command();
@@ -190,12 +171,7 @@ fn the_released_commands_and_options_remain() {
         let mut spellings = Vec::new();
         for arg in found.unwrap_or_else(|| panic!("{line}")).get_arguments() {
             let value = "=".repeat(arg.get_num_args().unwrap().min_values());
-            let longs = arg
-                .get_all_aliases()
-                .into_iter()
-                .flatten()
-                .chain(arg.get_long());
-            spellings.extend(longs.map(|long| format!("--{long}{value}")));
+            spellings.extend(arg.get_long().map(|long| format!("--{long}{value}")));
             spellings.extend(arg.get_short().map(|short| format!("-{short}")));
         }
         for option in options {

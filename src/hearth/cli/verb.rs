@@ -60,7 +60,7 @@ type Run = fn(&CommandContext, &Verb, &ArgMatches) -> Result<(), Failure>;
 pub(crate) struct Verb {
     /// One word, or two such as `affiliation add`.
     pub name: &'static str,
-    /// Former names of the last word, which still work but are not in the help.
+    /// Other spellings of the last word, which are not in the help.
     pub aliases: &'static [&'static str],
     pub about: &'static str,
     pub endpoint: &'static Endpoint,

@@ -53,9 +53,8 @@ pub(crate) struct CallerIdentity {
     pub name: String,
     /// Whether the caller is limited to `scopes`, as API keys and delegated administrators are.
     pub restricted: bool,
-    /// The XMPP domain of the cluster. Releases before 0.6 omit it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub domain: Option<String>,
+    /// The XMPP domain of the cluster.
+    pub domain: String,
     #[serde(flatten)]
     pub grant: Grant,
 }

@@ -207,32 +207,10 @@ async fn conversations(
     call: &Call,
     Path(user): Path<LocalUser>,
     Query(page): Query<Page>,
-) -> Result<Conversations> {
+) -> Result<EncodedJson<ConversationPage>> {
     let (archive, after) = (&call.service.archive, non_empty(&page.after));
     let page = archive.conversations(&call.caller, user.name, after.map(Into::into), page.limit.0);
-    Ok(Conversations {
-        page: page.await?,
-        is_for_cli_0_3: call.is_from_cli_0_3,
-    })
-}
-
-struct Conversations {
-    page: ConversationPage,
-    /// That command fails on the fields that were added later.
-    is_for_cli_0_3: bool,
-}
-
-impl Reply for Conversations {
-    const BODY: ResponseKind = EncodedJson::<ConversationPage>::BODY;
-
-    fn into_response(self) -> Result<Response> {
-        let page = self.page;
-        if self.is_for_cli_0_3 {
-            let old = serde_json::json!({ "conversations": page.conversations, "next": page.next });
-            return EncodedJson::exact(&old).into_response();
-        }
-        EncodedJson::exact(&page).into_response()
-    }
+    Ok(EncodedJson::exact(&page.await?))
 }
 
 /// An API key for another account does not learn whether the user exists.

@@ -66,7 +66,6 @@ async fn file(call: &Call, Path(ContentHash(text)): Path<ContentHash>) -> Result
         .parse()
         .map_err(|()| NotFound.with("This is not the hash of a file", &text))?;
 
-    // Not 404, which a node of an older release returns for the endpoint.
     let content = call.service.backup.read_upload(&call.caller, hash).await?;
     content.ok_or_else(|| Gone.with("No file has this hash", text))
 }
@@ -90,7 +89,7 @@ text_segment! {
 /// Report the position of a backup follower.
 ///
 /// `hearth backup follow` calls this at least every minute. From its first report until it is retired, the health check
-/// `backup` watches the follower. Before store format 6 the report is not recorded, and before format 7 its error is not.
+/// `backup` watches the follower.
 ///
 /// # Errors
 /// - `IllegalArgument`: the id, the target or the error is invalid, or the position is not in this cluster's log.

@@ -44,7 +44,7 @@ async fn whoami(call: &Call) -> Result<Json<CallerIdentity>> {
     Ok(Json(CallerIdentity {
         name: call.caller.name.clone(),
         restricted: permissions.is_some_and(|own| !own.administrator),
-        domain: Some(call.service.domain().to_string()),
+        domain: call.service.domain().to_string(),
         grant: Grant::from(permissions.unwrap_or(&Permissions::default())),
     }))
 }

@@ -71,8 +71,6 @@ pub struct Call {
     pub file: Option<Box<FileHeaders>>,
     /// Whether the body is CSV.
     pub is_csv: bool,
-    /// Whether the client is the `hearth` command of release 0.3.0.
-    pub is_from_cli_0_3: bool,
     /// The format of the body; `None` without a Content-Type.
     pub content: Option<Format>,
     /// The format of the response.

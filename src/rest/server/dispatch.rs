@@ -60,10 +60,6 @@ pub(super) trait Request {
         Ok(None)
     }
 
-    fn user_agent(&self) -> Option<&[u8]> {
-        None
-    }
-
     fn is_csv(&self) -> bool {
         false
     }
@@ -219,7 +215,6 @@ pub(super) async fn dispatch<R: Request>(
         endpoint,
         upload: Cell::new(upload),
         is_csv: request.is_csv(),
-        is_from_cli_0_3: request.user_agent() == Some(b"hearth/0.3.0"),
         file: matches!(endpoint.takes, RequestKind::File)
             .then(|| request.file().map(Box::new))
             .flatten(),

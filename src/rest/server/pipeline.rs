@@ -370,10 +370,6 @@ impl Request for Incoming<'_> {
         idempotency::key(&service.local(), self.request, caller, body)
     }
 
-    fn user_agent(&self) -> Option<&[u8]> {
-        Some(self.request.headers().get(header::USER_AGENT)?.as_bytes())
-    }
-
     fn is_csv(&self) -> bool {
         self.info.has_csv_body()
     }

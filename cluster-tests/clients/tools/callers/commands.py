@@ -18,7 +18,7 @@ def record(recorder: Recorder) -> None:
     hearth.prepare(start=1, config=allowing(recorder.player.receiver))
     for part in (users, groups, rosters, rooms, messages, occupants, pubsub, files, devices, bookmarks, rules, settings):
         part(hearth)
-    for part in (keys, webhooks, jobs, components, federation, contexts, former_names, personal_data):
+    for part in (keys, webhooks, jobs, components, federation, contexts, synonyms, personal_data):
         part(hearth)
 
 
@@ -280,12 +280,10 @@ def contexts(hearth: Shell) -> None:
     hearth.json("user show ann --url ${url}", environment={"HEARTH_API_SECRET": "${secret}"})
 
 
-def former_names(hearth: Shell) -> None:
-    for line in ("contact list ann", "user appoint bob --administrator", "user rights", "user dismiss bob", "session end ann"):
-        hearth.plain(line)
+def synonyms(hearth: Shell) -> None:
     hearth.plain("property get lamp.secret")
-    hearth.plain("key revoke bot --yes")
-    hearth.plain("room destroy chess --service games --confirm chess")
+    hearth.plain("key rm bot --yes")
+    hearth.plain("room rm chess --service games --confirm chess")
 
 
 def personal_data(hearth: Shell) -> None:

@@ -22,6 +22,7 @@ class Intended:
 INTENDED: list[Intended] = [
     Intended("api", "POST /hearth/v1/archive/search", "warnings is empty", "a compliance search has no warning about the retention"),
     Intended("node", r"hearth import plugins\.sql( --check)?( --json)?", "status 1 instead of 0", "An import stops for `plugin.restapi.httpAuth=secret`"),
+    Intended("commands", "hearth (contact|user (appoint|rights|dismiss)|session end|key revoke|room destroy)( .*)?", "status 2 instead of 0", "Replace the former names of commands"),
 ]
 
 # What has no successful call, and why.

@@ -161,10 +161,10 @@ fn the_commands_show_and_change_the_cluster() {
     assert_eq!(json.as_array().map(Vec::len), Some(3), "{json}");
 
     assert_eq!(
-        successful_output(&cluster, last, &["transfer", "--to", &numbers[1]]),
+        successful_output(&cluster, last, &["transfer", "--node", &numbers[1]]),
         format!("{} is the leader\n", name(1))
     );
-    let (done, output) = hearth(&cluster, leader, &["transfer", "--to", "1000000"], SECRET);
+    let (done, output) = hearth(&cluster, leader, &["transfer", "--node", "1000000"], SECRET);
     assert!(!done && output.contains("1000000"), "{output}");
 
     // Any node drains any other.

@@ -5,7 +5,6 @@ use actix_web::web::Payload;
 use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health::Check;
 use hearth_service::certificates::{CertificateDetails, ServedCertificate, Source};
-use hearth_service::cluster::diagnostics::DiagnosticsError;
 use hearth_service::{Invalid, ServiceError};
 use hearth_state::Item;
 use hearth_state::certificates::Pem;
@@ -80,7 +79,6 @@ async fn in_use(call: &Call) -> Markup {
             tbody { @for (id, served) in nodes {
                 @let node = html! { td.keep { a href={ "node?id=" (id) } { b { (cluster.node_name(id)) } } } };
                 @match served.map(|served| (served.xmpp, served.https)) {
-                    Err(DiagnosticsError::Unsupported) => tr { (node) td.quiet colspan="4" { "Unknown: the node runs an older release" } },
                     Err(error) => tr { (node) td.quiet colspan="4" { "Unknown: " (error.to_string()) } },
                     Ok((None, None)) => tr { (node) td.quiet colspan="4" { "No listener uses TLS." } },
                     Ok((xmpp, https)) => {

@@ -6,7 +6,7 @@ use maud::{Markup, html};
 
 use crate::ui::format::size;
 
-/// The largest part comes first. Empty for a node that is unreachable or runs an older release.
+/// The largest part comes first. Empty for a node that is unreachable.
 pub(super) fn parts(reported: &[(String, u64)]) -> Markup {
     let mut parts: Vec<_> = reported.iter().collect();
     parts.sort_by_key(|(_, bytes)| Reverse(*bytes));
@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn an_older_release_shows_nothing_and_a_newer_one_its_own_parts() {
+    fn an_unreachable_node_shows_nothing_and_a_newer_release_its_own_parts() {
         assert_eq!(parts(&[]).into_string(), "");
         let reported = [("future".to_owned(), 1)];
         assert!(parts(&reported).into_string().contains("future"));

@@ -120,9 +120,6 @@ fn workers(member: &MemberStatus) -> Markup {
             .unwrap_or("unreachable");
         return html! { p.empty { "The node is " (reason) "." } };
     };
-    if report.workers.is_empty() {
-        return html! { p.empty { "This node runs an older release that does not report them." } };
-    }
     html! {
         div.scroll { table {
             thead { tr { th { "Task" } th.less { "Runs on" } th { "Last run" } th { "Last error" } } }

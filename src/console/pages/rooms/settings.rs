@@ -140,7 +140,6 @@ fn submitted(form: &Fields, setting: &Setting, stored: &Settings) -> Result<Opti
 
 pub(super) async fn save(target: &Target<'_>) -> Result<FormOutcome> {
     let call = target.call;
-    call.refuse_password_field()?;
     let stored = target.find(&call.state)?;
     let caller = edit_conflict::unless_changed(call, Item::Room(target.address.clone()))?;
 

@@ -166,7 +166,6 @@ fn page(name: &str) -> String {
 }
 
 pub(super) async fn edit(call: &Call, name: &Localpart) -> Result<FormOutcome> {
-    call.refuse_password_field()?;
     let caller = edit_conflict::unless_changed(call, Item::User(name.clone()))?;
 
     let fields =

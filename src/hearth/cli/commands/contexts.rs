@@ -44,7 +44,7 @@ struct Create {
     #[arg(long)]
     user: Option<String>,
     /// File with the API secret or the password; - for standard input.
-    #[arg(long, alias = "password-file", value_name = "FILE")]
+    #[arg(long, value_name = "FILE")]
     secret_file: Option<PathBuf>,
     /// CA certificates (PEM) to trust for HTTPS instead of the system's.
     #[arg(long, value_name = "FILE")]

@@ -48,7 +48,7 @@ pub(crate) struct Import {
     #[arg(long, value_name = "PART,…", value_delimiter = ',')]
     only: Vec<Part>,
     /// Skip these parts.
-    #[arg(long, alias = "without", value_name = "PART,…", value_delimiter = ',')]
+    #[arg(long, value_name = "PART,…", value_delimiter = ',')]
     exclude: Vec<Part>,
     /// Overwrite existing accounts, groups and other data that differ from the dump. What was removed
     /// since an earlier import stays removed.

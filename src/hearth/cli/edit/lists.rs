@@ -138,12 +138,9 @@ fn outranks(one: &KeyedList, other: &KeyedList) -> bool {
 }
 
 impl ListReader {
-    /// `None` at a node of release 0.5, or if the caller may not list the groups that are needed.
+    /// `None` if the caller may not list the groups that are needed.
     fn fetch(client: &Client, with_groups: bool) -> Result<Option<Self>, Failure> {
-        let Some(names) = RemoteNames::connect(client)? else {
-            return Ok(None);
-        };
-
+        let names = RemoteNames::connect(client)?;
         let groups = match with_groups {
             true => names.groups()?.cloned(),
             false => Some(BTreeSet::new()),

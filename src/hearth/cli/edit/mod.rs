@@ -1,6 +1,6 @@
 //! Executes a verb that changes some fields of an object.
 //!
-//! It sends a merge patch. Where it cannot, as to a node of release 0.5, it merges the changes itself and sends `PUT`.
+//! It sends a merge patch. Where it cannot, as with `--file`, it merges the changes itself and sends `PUT`.
 //! Whatever is based on a read has `If-Match`, and is repeated after a concurrent change.
 
 mod lists;
@@ -13,7 +13,7 @@ use ureq::http::header;
 
 use super::body::{self, EntityFile};
 use super::client::{ApiRequest, ApiResponse};
-use super::failure::{is_unknown_endpoint, status_of, warn};
+use super::failure::{status_of, warn};
 use super::shell::CommandContext;
 use super::verb::{JsonObject, Verb};
 use super::{Failure, Status, request};
@@ -106,7 +106,6 @@ pub(crate) fn send(
         let may_repeat =
             tag.is_some() && refused_tags.last() != Some(&tag) && refused_tags.len() < EDIT_RETRIES;
         match shell.client.execute(&request) {
-            Err(failure) if is_unknown_endpoint(&failure) && patch.is_some() => patch = None,
             Err(failure) if patch.is_some() && cannot_sign_out(&request, &failure) => {
                 warn(
                     "this node's release keeps the user's sessions; end them with `hearth session close`",
@@ -127,7 +126,7 @@ fn cannot_sign_out(request: &ApiRequest, failure: &Failure) -> bool {
 }
 
 impl Run<'_> {
-    /// `None` if the changes cannot be expressed as a patch for this node.
+    /// `None` if the changes cannot be expressed as a patch.
     fn as_patch(&self, endpoint: &Endpoint) -> Result<Option<ApiRequest>, Failure> {
         let request = request::from_args(endpoint, self.matches, &[])?;
 

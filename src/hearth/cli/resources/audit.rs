@@ -24,7 +24,6 @@ type Entry = Received<AuditEntry>;
 
 pub(crate) static AUDIT: Resource = Resource {
     name: "audit",
-    aliases: &[],
     about: "Read the security audit log",
     verbs: VERBS,
 };

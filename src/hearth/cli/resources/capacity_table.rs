@@ -3,7 +3,6 @@
 use hearth_rest::bodies::cluster::{ByteUsage, ClusterMember, ClusterMembers, NodeConnections};
 use hearth_service::properties::units::rounded_size;
 
-use super::cluster::node_name;
 use crate::cli::output::{aligned_lines, sanitize};
 
 const HEAD: [&str; 4] = ["NAME", "MEMORY", "DISK", "CONNECTIONS"];
@@ -22,7 +21,7 @@ fn row(node: &ClusterMember) -> Vec<String> {
         fullest.map(connections),
     ];
 
-    let mut row = vec![node_name(&node.name, node.id)];
+    let mut row = vec![sanitize(&node.name)];
     row.extend(figures.map(|figure| figure.unwrap_or_else(|| "unknown".to_owned())));
     row
 }

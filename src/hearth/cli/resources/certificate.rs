@@ -12,7 +12,6 @@ use ureq::http::Uri;
 use super::Resource;
 use crate::cli::body;
 use crate::cli::client::{Address, ApiResponse};
-use crate::cli::failure::Refusal;
 use crate::cli::request::{self, fetch, parse};
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{ConfirmPolicy, Verb, verb};
@@ -20,7 +19,6 @@ use crate::cli::{Failure, Status, prompt, refusal};
 
 pub(crate) static CERTIFICATE: Resource = Resource {
     name: "certificate",
-    aliases: &[],
     about: "Install one TLS certificate for all nodes",
     verbs: VERBS,
 };
@@ -72,8 +70,7 @@ fn arguments() -> Vec<Arg> {
 }
 
 fn show(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let response = fetch(shell, verb, matches).map_err(explain_missing_route)?;
-    print(shell, response)
+    print(shell, fetch(shell, verb, matches)?)
 }
 
 fn set(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
@@ -95,13 +92,7 @@ fn set(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), 
     body.insert("chain".to_owned(), read(&cert)?.into());
     body.insert("key".to_owned(), read(&key)?.into());
     let request = request::from_args(verb.endpoint, matches, &[])?.json(&body.into());
-    print(
-        shell,
-        shell
-            .client
-            .execute(&request)
-            .map_err(explain_missing_route)?,
-    )?;
+    print(shell, shell.client.execute(&request)?)?;
     if shell.client.is_dry_run() {
         eprintln!("hearth: dry run: the certificate would be installed; nothing was changed");
     } else {
@@ -111,7 +102,7 @@ fn set(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), 
 }
 
 fn remove(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    request::run(shell, verb, matches).map_err(explain_missing_route)?;
+    request::run(shell, verb, matches)?;
     if !shell.output.is_human_readable() {
         return Ok(());
     }
@@ -124,16 +115,6 @@ fn remove(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(
         }
     };
     shell.output.copy(text.as_bytes())
-}
-
-/// A release without this endpoint answers with the generic 404.
-fn explain_missing_route(failure: Failure) -> Failure {
-    match failure.downcast_ref::<Refusal>() {
-        Some(found) if found.text.ends_with("404: Not Found") => {
-            "the responding node runs an older release without cluster certificates; upgrade all nodes first".into()
-        }
-        _ => failure,
-    }
 }
 
 fn path_variable(name: &str) -> Option<PathBuf> {
@@ -238,15 +219,6 @@ fn warnings(certificate: &ClusterCertificate, nodes: &[CertificateNode]) -> Vec<
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn only_the_generic_404_means_an_older_release() {
-        let explain =
-            |text: &str| explain_missing_route(refusal(Status::NotFound, text)).to_string();
-        assert!(explain("the node returned 404: Not Found").contains("older release"));
-        let specific = "the node returned 404: No certificate is installed";
-        assert_eq!(explain(specific), specific);
-    }
 
     #[test]
     fn only_plain_http_to_another_machine_exposes_the_key() {

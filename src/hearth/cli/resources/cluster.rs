@@ -16,7 +16,6 @@ use crate::cli::{Failure, Status, refusal};
 
 pub(crate) static CLUSTER: Resource = Resource {
     name: "cluster",
-    aliases: &[],
     about: "Inspect and manage a running cluster",
     verbs: VERBS,
 };
@@ -93,7 +92,6 @@ static VERBS: &[Verb] = &[
         &api::cluster::TRANSFER,
     )
     .node("?to")
-    .overrides(&[("?to", |arg| arg.alias("to"))])
     .run(transfer),
     drain::DRAIN,
     drain::UNDRAIN,
@@ -158,14 +156,6 @@ const NODES: &[Column] = &[
     ("NAME", "name"),
 ];
 
-/// An older release sends no name.
-pub(super) fn node_name(name: &str, id: u64) -> String {
-    match name {
-        "" => format!("node {id}"),
-        name => sanitize(name),
-    }
-}
-
 fn test_notification(
     shell: &CommandContext,
     verb: &Verb,
@@ -195,7 +185,7 @@ fn confirm_retention(
         let (status, _) = parse::<serde_json::Value>(status)?;
         let count = |kind: &str| status["deletes"][kind].as_u64();
 
-        // An older node does not count them.
+        // A node of release 0.7 does not count them.
         if let [Some(messages), Some(files), Some(audit_entries)] =
             ["messages", "files", "auditEntries"].map(count)
         {
@@ -215,8 +205,7 @@ fn confirm_retention(
 }
 
 fn transfer(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let describe =
-        |new: &LeadershipTransfer| format!("{} is the leader", node_name(&new.name, new.leader));
+    let describe = |new: &LeadershipTransfer| format!("{} is the leader", sanitize(&new.name));
     request::report(shell, verb, matches, describe).map(drop)
 }
 
@@ -228,7 +217,7 @@ fn compact(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<
     }
     let mut lines = vec!["all nodes are compacted".to_owned()];
     for one in progress.set_aside {
-        let (node, path) = (node_name(&one.name, one.node), sanitize(&one.path));
+        let (node, path) = (sanitize(&one.name), sanitize(&one.path));
         lines.push(format!(
             "{node} has set aside {path}, which may still hold deleted data"
         ));

@@ -11,7 +11,6 @@ use crate::cli::verb::{ConfirmPolicy, Override, Verb, verb};
 
 pub(crate) static COMMUNICATION_RULES: Resource = Resource {
     name: "rule",
-    aliases: &[],
     about: "Allow or deny contact between users, groups and domains",
     verbs: VERBS,
 };

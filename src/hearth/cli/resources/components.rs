@@ -5,8 +5,8 @@ use hearth_rest::bodies::cluster::ClusterMember;
 use hearth_rest::handlers as api;
 
 use super::Resource;
-use super::cluster::node_name;
 use crate::cli::arguments::secret_file;
+use crate::cli::output::sanitize;
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{BodySource, ConfirmPolicy, JsonObject, Verb, verb};
 use crate::cli::{Failure, Status, prompt, refusal, request};
@@ -15,7 +15,6 @@ const SECRET: &str = "/secret";
 
 pub(crate) static COMPONENTS: Resource = Resource {
     name: "component",
-    aliases: &[],
     about: "Manage external components (XEP-0114), such as gateways and bots",
     verbs: VERBS,
 };
@@ -107,7 +106,7 @@ fn with_node_names(
             .success()
     {
         for node in response.json::<Vec<ClusterMember>>()? {
-            let name = node_name(&node.name, node.id);
+            let name = sanitize(&node.name);
             shell.output.node_names.insert(node.uuid, name);
         }
     }

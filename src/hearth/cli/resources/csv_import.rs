@@ -34,7 +34,7 @@ pub(crate) static IMPORT: Verb = verb(
 
 pub(super) const MAX_REMOVALS: Override = ("?most", |arg| {
     let help = "The maximum number of users to lock or delete [default: a tenth of all users, but at least 5]";
-    arg.long("max-removals").alias("most").help(help)
+    arg.long("max-removals").help(help)
 });
 
 fn arguments() -> Vec<Arg> {

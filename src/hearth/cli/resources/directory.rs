@@ -15,7 +15,6 @@ use crate::cli::{Failure, Status, prompt, refusal};
 
 pub(crate) static DIRECTORY: Resource = Resource {
     name: "directory",
-    aliases: &[],
     about: "Check and sync the LDAP directory",
     verbs: VERBS,
 };
@@ -44,7 +43,6 @@ static VERBS: &[Verb] = &[
         "Sync users and groups now instead of waiting for the next periodic sync",
         &api::directory::SYNC,
     )
-    .aliases(&["renew"])
     .extra_time(SYNC_TIMEOUT)
     .run(sync),
 ];

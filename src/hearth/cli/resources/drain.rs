@@ -4,16 +4,15 @@ use std::time::{Duration, Instant};
 
 use clap::{Arg, ArgAction, ArgMatches};
 use hearth_base::clock::Timestamp;
-use hearth_cluster::restart::{self, TURNS_UNSUPPORTED};
+use hearth_cluster::restart;
 use hearth_rest::bodies::cluster::{ClusterMember, ClusterStatus, NodeDrain};
 use hearth_rest::handlers as api;
-use hearth_state::FormatRules;
 
-use super::cluster::node_name;
 use super::next::candidate;
 use crate::cli::arguments::duration;
 use crate::cli::client::{Address, ApiRequest};
 use crate::cli::failure::Refusal;
+use crate::cli::output::sanitize;
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{Verb, verb};
 use crate::cli::{Failure, Status, refusal, request};
@@ -110,7 +109,7 @@ fn check_quorum(overview: &ClusterStatus, id: u64) -> Result<(), Failure> {
 
     let candidates = Vec::from_iter(nodes.iter().map(|node| candidate(overview, node)));
     restart::keeps_quorum(&candidates, at).map_err(|blocker| {
-        let name = |at: usize| node_name(&nodes[at].name, nodes[at].id);
+        let name = |at: usize| sanitize(&nodes[at].name);
         let text = format!(
             "stopping {} would lose the quorum: {}; add --wait to wait until it is safe, or --force to drain it anyway",
             name(at),
@@ -146,11 +145,6 @@ fn turn_request(
     matches: &ArgMatches,
 ) -> Result<ApiRequest, Failure> {
     let overview = overview(shell)?;
-    // An older release would ignore the condition, and drain the node at once.
-    let format = serde_json::from_value(overview.format.into())?;
-    if !FormatRules::of(format).records_maintenance() {
-        return Err(TURNS_UNSUPPORTED.into());
-    }
     let mut request = request::from_args(verb.endpoint, matches, &[IF_SAFE])?;
     if request::text(matches, "?node").is_none() {
         let is_local = |address: &Address| matches!(address, Address::Socket(_));
@@ -200,10 +194,6 @@ fn retry<T>(
 }
 
 fn show(shell: &CommandContext, body: &str, state: &str) -> Result<(), Failure> {
-    if body.is_empty() {
-        eprintln!("hearth: {state} through an older release, which records no maintenance");
-        return Ok(());
-    }
     let outcome: NodeDrain = serde_json::from_str(body)?;
     for warning in &outcome.warnings {
         eprintln!("hearth: warning: {warning}");
@@ -211,7 +201,7 @@ fn show(shell: &CommandContext, body: &str, state: &str) -> Result<(), Failure> 
     if !shell.output.is_human_readable() {
         return shell.output.record_or_field(body.as_bytes(), "name");
     }
-    let mut line = format!("{} is {state}", node_name(&outcome.name, outcome.node));
+    let mut line = format!("{} is {state}", sanitize(&outcome.name));
     if let Some(deadline) = outcome.deadline_time {
         line += &format!("; it is due back by {}", Timestamp(deadline).to_stamp());
     }

@@ -12,7 +12,6 @@ use crate::cli::{Failure, Status, refusal, request};
 
 pub(crate) static FEDERATION: Resource = Resource {
     name: "federation",
-    aliases: &[],
     about: "Allow other XMPP servers, and check the connections to them",
     verbs: VERBS,
 };

@@ -29,7 +29,6 @@ const MEDIA_TYPES: [(&str, &str); 9] = [
 
 pub(crate) static FILES: Resource = Resource {
     name: "file",
-    aliases: &[],
     about: "Upload, list and delete files",
     verbs: VERBS,
 };

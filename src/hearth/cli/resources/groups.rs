@@ -11,7 +11,6 @@ use crate::cli::verb::{BodySource, ConfirmPolicy, Verb, verb};
 
 pub(crate) static GROUPS: Resource = Resource {
     name: "group",
-    aliases: &[],
     about: "Manage groups of users",
     verbs: VERBS,
 };

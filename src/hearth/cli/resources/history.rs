@@ -5,9 +5,7 @@ use hearth_rest::bodies::history::ClusterHistory;
 use hearth_rest::handlers as api;
 use serde::Serialize;
 
-use super::cluster::node_name;
 use crate::cli::arguments::{SINCE, UNTIL};
-use crate::cli::failure::Refusal;
 use crate::cli::output::{Column, sanitize};
 use crate::cli::request::{self, parse};
 use crate::cli::shell::CommandContext;
@@ -48,7 +46,7 @@ fn arguments() -> Vec<Arg> {
 }
 
 fn run(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let response = request::fetch(shell, verb, matches).map_err(explain_missing_route)?;
+    let response = request::fetch(shell, verb, matches)?;
     let (history, json): (ClusterHistory, _) = parse(response)?;
     let nodes = &history.nodes;
     let errors = nodes.iter().filter_map(|node| node.error.as_deref());
@@ -84,16 +82,6 @@ fn print(
     shell.output.list(rows.as_slice(), columns)
 }
 
-/// The 404 for an unknown node has a message of its own.
-fn explain_missing_route(failure: Failure) -> Failure {
-    match failure.downcast_ref::<Refusal>() {
-        Some(found) if found.status == Status::NotFound && found.text.ends_with("Not Found") => {
-            "the responding node runs an older release without a history; give an upgraded node with --url".into()
-        }
-        _ => failure,
-    }
-}
-
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct EventRow<'h> {
@@ -112,7 +100,7 @@ fn events(history: &ClusterHistory) -> Vec<EventRow<'_>> {
             event_date: event.event_date,
             kind: &event.kind,
             node: node.id,
-            node_name: node_name(&node.name, node.id),
+            node_name: sanitize(&node.name),
             text: &event.text,
         }));
     }
@@ -152,7 +140,7 @@ fn summaries(history: &ClusterHistory) -> Vec<SeriesRow<'_>> {
             rows.push(SeriesRow {
                 series: &series.name,
                 node: node.id,
-                node_name: node_name(&node.name, node.id),
+                node_name: sanitize(&node.name),
                 last: means.last().map(|last| quantity(*last, unit)),
                 mean: mean.map(|mean| quantity(mean, unit)),
                 max: peak.map(|(_, max)| quantity(max, unit)),
@@ -181,14 +169,6 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-
-    #[test]
-    fn a_missing_route_means_an_older_release() {
-        let explain =
-            |text: &str| explain_missing_route(refusal(Status::NotFound, text)).to_string();
-        assert!(explain("the node returned 404: Not Found").contains("older release"));
-        assert_eq!(explain("no such node"), "no such node");
-    }
 
     #[test]
     fn a_summary_skips_gaps_and_says_when_the_peak_was() {

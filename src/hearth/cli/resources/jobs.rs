@@ -40,7 +40,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(crate) static JOBS: Resource = Resource {
     name: "job",
-    aliases: &[],
     about: "Submit and monitor bulk jobs",
     verbs: VERBS,
 };

@@ -16,7 +16,6 @@ use crate::cli::verb::{BodySource, ConfirmPolicy, JsonObject, Override, Verb, ve
 
 pub(crate) static API_KEYS: Resource = Resource {
     name: "key",
-    aliases: &[],
     about: "Manage scoped, expiring API keys",
     verbs: VERBS,
 };
@@ -87,7 +86,6 @@ static VERBS: &[Verb] = &[
         "Delete keys, and suspend the keys that they have made",
         &api::api_keys::DELETE,
     )
-    .aliases(&["revoke"])
     .for_each()
     .care(ConfirmPolicy::Ask),
 ];

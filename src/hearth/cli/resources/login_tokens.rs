@@ -8,7 +8,6 @@ use crate::cli::verb::{ConfirmPolicy, Verb, verb};
 
 pub(crate) static LOGIN_TOKENS: Resource = Resource {
     name: "login-token",
-    aliases: &[],
     about: "Manage login tokens and app passwords for XMPP clients",
     verbs: VERBS,
 };

@@ -17,7 +17,6 @@ use crate::cli::verb::{ConfirmPolicy, Override, Verb, verb};
 
 pub(crate) static MESSAGES: Resource = Resource {
     name: "message",
-    aliases: &[],
     about: "Send, read and follow messages",
     verbs: VERBS,
 };
@@ -81,8 +80,8 @@ static VERBS: &[Verb] = &[
         "Print messages as they are sent",
         &api::feed::READ_MESSAGES,
     )
-    // It has no effect, because the command polls until it is stopped. Released scripts may pass it.
-    .overrides(&[("?wait", |arg| arg.hide(true))])
+    // The command polls until it is stopped.
+    .without(&["?wait"])
     .run(watch),
     verb(
         "announce",

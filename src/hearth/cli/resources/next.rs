@@ -9,9 +9,8 @@ use hearth_base::telemetry::health::{Check, Severity};
 use hearth_cluster::restart::{self, Candidate, RestartBlocker};
 use hearth_rest::bodies::cluster::{ClusterMember, ClusterStatus, HealthFinding};
 
-use super::cluster::node_name;
 use crate::cli::arguments::duration;
-use crate::cli::output::Column;
+use crate::cli::output::{Column, sanitize};
 use crate::cli::request::{self, parse};
 use crate::cli::responses::ClusterNodes;
 use crate::cli::shell::CommandContext;
@@ -106,7 +105,7 @@ fn choose(overview: &ClusterStatus, before: Option<i64>) -> Choice {
     match restart::next(&candidates, overview.leader.is_some()) {
         Ok(at) => Choice::Node(at),
         Err(blocker) => {
-            let reason = blocker.describe(|at| node_name(&nodes[at].name, nodes[at].id));
+            let reason = blocker.describe(|at| sanitize(&nodes[at].name));
             Choice::NotNow(match blocker {
                 RestartBlocker::Node(..) => format!("no node can be restarted now: {reason}"),
                 _ => reason,

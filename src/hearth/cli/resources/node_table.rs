@@ -4,8 +4,8 @@
 
 use clap::ArgMatches;
 use hearth_rest::bodies::cluster::{ClusterMember, ClusterMembers};
+use unicode_width::UnicodeWidthStr;
 
-use super::cluster::node_name;
 use crate::cli::output::{aligned_lines, sanitize};
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::Verb;
@@ -47,7 +47,7 @@ pub(super) fn lines(nodes: &ClusterMembers, width: usize) -> Vec<String> {
             .iter()
             .map(|row| columns.iter().map(|at| row[*at].clone()).collect());
         let lines = aligned_lines(&cells.collect::<Vec<_>>());
-        if columns.len() <= 1 || lines.iter().all(|line| line.chars().count() <= width) {
+        if columns.len() <= 1 || lines.iter().all(|line| line.width() <= width) {
             return lines;
         }
         columns.pop();
@@ -69,7 +69,7 @@ fn row(node: &ClusterMember) -> [String; HEAD.len()] {
         (false, false) => "learner",
     };
     [
-        node_name(&node.name, node.id),
+        sanitize(&node.name),
         node.id.to_string(),
         state.to_owned(),
         role.to_owned(),

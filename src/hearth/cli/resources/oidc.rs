@@ -15,7 +15,6 @@ use crate::cli::{Failure, prompt, request};
 
 pub(crate) static OIDC: Resource = Resource {
     name: "oidc",
-    aliases: &[],
     about: "Check single sign-on, and manage the bindings of accounts",
     verbs: VERBS,
 };

@@ -26,7 +26,6 @@ pub(crate) static LIST: Verb = verb(
     "List administrators and delegated administrators with their permissions",
     &api::permissions::LIST,
 )
-.aliases(&["rights"])
 .columns(&[
     ("USER", "username"),
     ("ADMINISTRATOR", "administrator"),
@@ -40,7 +39,6 @@ pub(crate) static GRANT: Verb = verb(
     "Make a user an administrator, or a delegated administrator limited to --scope",
     &api::permissions::GRANT,
 )
-.aliases(&["appoint"])
 .overrides(&[ADMINISTRATOR, SCOPES, EXPIRES, ADDRESSES]);
 
 pub(crate) static REVOKE: Verb = verb(
@@ -48,5 +46,4 @@ pub(crate) static REVOKE: Verb = verb(
     "Revoke the administrative permissions of users",
     &api::permissions::REVOKE,
 )
-.aliases(&["dismiss"])
 .for_each();

@@ -15,7 +15,6 @@ use crate::cli::{Failure, prompt, property_units};
 
 pub(crate) static SYSTEM_PROPERTIES: Resource = Resource {
     name: "property",
-    aliases: &[],
     about: "Manage system properties: settings that all nodes share",
     verbs: VERBS,
 };

@@ -7,7 +7,6 @@ use crate::cli::verb::{ConfirmPolicy, Verb, verb};
 
 pub(crate) static PUBSUB: Resource = Resource {
     name: "pubsub",
-    aliases: &[],
     about: "Inspect and remove PubSub and PEP data: bookmarks, avatars, keys and more",
     verbs: VERBS,
 };

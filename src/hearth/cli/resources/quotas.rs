@@ -7,7 +7,6 @@ use crate::cli::verb::{Verb, verb};
 
 pub(crate) static QUOTAS: Resource = Resource {
     name: "quota",
-    aliases: &[],
     about: "Show per-account quotas and their largest consumers",
     verbs: VERBS,
 };

@@ -15,8 +15,6 @@ use crate::cli::{Failure, request};
 pub(crate) struct Resource {
     /// In the singular.
     pub name: &'static str,
-    /// Former names, which still work but are not in the help.
-    pub aliases: &'static [&'static str],
     pub about: &'static str,
     pub verbs: &'static [Verb],
 }
@@ -26,7 +24,6 @@ impl Resource {
     /// word.
     pub(crate) fn command(&self) -> Command {
         let mut command = Command::new(self.name)
-            .aliases(self.aliases.iter().copied())
             .about(self.about)
             .subcommand_required(true)
             .arg_required_else_help(true);

@@ -25,7 +25,6 @@ use crate::cli::{Failure, Status, refusal};
 
 pub(crate) static CHAT_ROOMS: Resource = Resource {
     name: "room",
-    aliases: &[],
     about: "Manage chat rooms",
     verbs: VERBS,
 };
@@ -81,7 +80,6 @@ static VERBS: &[Verb] = &[
         "Delete rooms, with their settings and affiliations",
         &api::rooms::DELETE,
     )
-    .aliases(&["destroy"])
     .also(&[&api::rooms::bulk::DELETE])
     .for_each()
     .care(ConfirmPolicy::Confirm),

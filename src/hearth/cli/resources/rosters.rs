@@ -28,7 +28,6 @@ const SUBSCRIPTION: Override = ("/subscriptionType", |arg| {
 
 pub(crate) static ROSTERS: Resource = Resource {
     name: "roster",
-    aliases: &["contact"],
     about: "Manage a user's roster (contact list)",
     verbs: VERBS,
 };

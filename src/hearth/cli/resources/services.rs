@@ -7,7 +7,6 @@ use crate::cli::verb::{Verb, verb};
 
 pub(crate) static CHAT_SERVICES: Resource = Resource {
     name: "service",
-    aliases: &[],
     about: "Manage chat services, which hold rooms",
     verbs: VERBS,
 };

@@ -4,14 +4,12 @@ use clap::ArgMatches;
 use hearth_rest::handlers as api;
 
 use super::Resource;
-use crate::cli::failure::is_not_found;
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{Verb, verb};
 use crate::cli::{Failure, request};
 
 pub(crate) static SESSIONS: Resource = Resource {
     name: "session",
-    aliases: &[],
     about: "List and close the sessions of XMPP clients",
     verbs: VERBS,
 };
@@ -39,7 +37,7 @@ static VERBS: &[Verb] = &[
         "Close all sessions of users, or one by its full JID",
         &api::sessions::KICK,
     )
-    .aliases(&["end", "delete"])
+    .aliases(&["delete"])
     .also(&[&api::sessions::CLOSE])
     .for_each()
     .run(close),
@@ -61,11 +59,7 @@ fn list(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(),
         && shell.output.is_for_terminal()
         && !["?filter", "?sort"].into_iter().any(uses_node)
     {
-        match request::run(shell, &Verb { endpoint, ..*verb }, matches) {
-            // The node is older than 0.5.
-            Err(failure) if is_not_found(&failure) => {}
-            result => return result,
-        }
+        return request::run(shell, &Verb { endpoint, ..*verb }, matches);
     }
     request::run(shell, verb, matches)
 }

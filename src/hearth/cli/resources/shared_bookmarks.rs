@@ -13,7 +13,6 @@ use crate::cli::{Failure, request};
 
 pub(crate) static SHARED_BOOKMARKS: Resource = Resource {
     name: "bookmark",
-    aliases: &[],
     about: "Manage shared bookmarks, which put a group's members into its rooms",
     verbs: VERBS,
 };

@@ -3,10 +3,8 @@
 use clap::{Arg, ArgAction, ArgMatches};
 use hearth_base::clock::Timestamp;
 use hearth_cluster::checksums::{Comparison, compare};
-use hearth_cluster::health_report::{self, MemberView, NodeLocation, Verdict};
 use hearth_rest::bodies::cluster::{ClusterMember, ClusterStatus, FormatUpgrade};
 
-use super::cluster::node_name;
 use super::{capacity_table, node_table, silences, status_watch};
 use crate::cli::output::{Column, sanitize};
 use crate::cli::request::{self, parse};
@@ -66,24 +64,13 @@ pub(crate) const WORKER_COLUMNS: &[Column] = &[
 /// `hearth cluster workers`
 pub(crate) fn workers(shell: &CommandContext, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
     let overview: ClusterWorkers = shell.client.execute(&request::to(verb.endpoint))?.json()?;
-    let Some(mut workers) = overview.workers else {
-        return Err("this node runs an older release that does not report its workers".into());
-    };
-
-    for worker in &mut workers {
-        worker.node_name.get_or_insert(worker.node.to_string());
-    }
-    let rows = serde_json::to_vec(&workers)?;
+    let rows = serde_json::to_vec(&overview.workers)?;
     shell.output.list(rows.as_slice(), verb.columns)
 }
 
 /// Whether the cluster is healthy, and the headline with each finding and its remedy.
 pub(super) fn health(overview: &ClusterStatus) -> (bool, String) {
     let health = &overview.health;
-    if health.summary.is_empty() {
-        let verdict = verdict_for_older_release(&overview.nodes.0);
-        return (verdict.is_healthy(), verdict.headline());
-    }
     let mut lines = vec![health.summary.clone()];
     for one in &health.findings {
         lines.push(format!(
@@ -112,30 +99,6 @@ fn absence_line(node: &ClusterMember) -> Option<String> {
         "{:INDENT$}{} since {since}: {}",
         "absent", node.name, absence.message
     ))
-}
-
-/// A node of an older release runs no health checks, but some can be derived from its response.
-fn verdict_for_older_release(nodes: &[ClusterMember]) -> Verdict {
-    let names = health_report::display_names(&nodes.iter().map(location).collect::<Vec<_>>());
-    let members = nodes.iter().zip(names).map(|(node, name)| MemberView {
-        id: node.id,
-        obstacle: None,
-        zone: None,
-        unreachable: Vec::new(),
-        absence: None,
-        failed_calls: Vec::new(),
-        in_maintenance: false,
-        name,
-        voter: node.voter,
-        reachable: node.reachable,
-        lag: node.lag.unwrap_or_default(),
-        checksum: checksum(node).map(Into::into),
-    });
-    Verdict::of_replication(&members.collect::<Vec<_>>(), true)
-}
-
-fn location(node: &ClusterMember) -> NodeLocation<'_> {
-    (node.host.as_deref(), node.address.as_deref(), node.id)
 }
 
 fn checksum(node: &ClusterMember) -> Option<&str> {
@@ -188,9 +151,8 @@ fn zone_lines(overview: &ClusterStatus) -> String {
             .0
             .iter()
             .filter(|node| node.zone.as_ref() == Some(zone));
-        let nodes = nodes.map(|node| {
-            node_name(&node.name, node.id) + if node.voter { "" } else { " (learner)" }
-        });
+        let nodes =
+            nodes.map(|node| sanitize(&node.name) + if node.voter { "" } else { " (learner)" });
         let leads = overview.leader_zone.as_ref() == Some(zone);
         let role = if leads { " (leader zone)" } else { "" };
         let (zone, nodes) = (sanitize(zone), Vec::from_iter(nodes).join(", "));
@@ -200,7 +162,7 @@ fn zone_lines(overview: &ClusterStatus) -> String {
 }
 
 fn name_of(overview: &ClusterStatus, id: u64) -> Option<String> {
-    Some(node_name(&overview.node(id)?.name, id))
+    Some(sanitize(&overview.node(id)?.name))
 }
 
 /// The current storage format, and what blocks the upgrade to the next.

@@ -15,7 +15,6 @@ use crate::cli::{Failure, prompt, request};
 
 pub(crate) static USERS: Resource = Resource {
     name: "user",
-    aliases: &[],
     about: "Manage accounts",
     verbs: VERBS,
 };
@@ -122,14 +121,12 @@ static VERBS: &[Verb] = &[
         &api::devices::REVOKE_ONE,
     )
     .overrides(&[("{id}", |arg| arg.value_name("DEVICE"))])
-    .aliases(&["end-device"])
     .for_each(),
     verb(
         "revoke-devices",
         "Revoke all devices of users",
         &api::devices::REVOKE_ALL,
     )
-    .aliases(&["end-devices"])
     .for_each(),
     verb(
         "push list",

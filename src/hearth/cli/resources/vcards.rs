@@ -7,7 +7,6 @@ use crate::cli::verb::{ConfirmPolicy, Verb, verb};
 
 pub(crate) static VCARDS: Resource = Resource {
     name: "vcard",
-    aliases: &[],
     about: "Manage vCards",
     verbs: VERBS,
 };

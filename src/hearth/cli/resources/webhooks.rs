@@ -8,15 +8,13 @@ use super::Resource;
 use crate::cli::arguments::{comma_separated, duration, secret_file};
 use crate::cli::edit::{self, CurrentEntity, Edit};
 use crate::cli::output::Column;
-use crate::cli::request::{self, for_each, text, texts};
-use crate::cli::responses::Webhook;
+use crate::cli::request::{self, text};
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{BodySource, ConfirmPolicy, JsonObject, Override, Verb, verb};
 use crate::cli::{Failure, Status, refusal};
 
 pub(crate) static WEBHOOKS: Resource = Resource {
     name: "webhook",
-    aliases: &[],
     about: "Manage webhooks, which push changes or messages to a URL",
     verbs: VERBS,
 };
@@ -59,8 +57,7 @@ static VERBS: &[Verb] = &[
     )
     .aliases(&["takeover"])
     .for_each()
-    .overrides(REACH)
-    .run(take_over),
+    .overrides(REACH),
     verb("delete", "Delete webhooks", &api::webhooks::DELETE)
         .for_each()
         .care(ConfirmPolicy::Ask),
@@ -198,19 +195,4 @@ fn edit(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(),
         )?;
     }
     request::run(shell, verb, matches)
-}
-
-fn take_over(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let is_unlimited = matches.get_one("/unlimited") == Some(&true);
-    for_each(shell, verb, &texts(matches, "{webhook}"), |id| {
-        let name = |_: &str| Some(id.to_owned());
-        let read = request::to_item(&api::webhooks::GET, name)?;
-        let webhook: Webhook = shell.client.execute(&read)?.json()?;
-        // Release 0.4 ignores the body.
-        if !webhook.reports_reach && !is_unlimited {
-            let text = "this node's release would let the webhook receive everything; upgrade the cluster first, or accept that with --unlimited";
-            return Err(refusal(Status::Failed, text));
-        }
-        request::send(shell, verb, matches, &name).map(drop)
-    })
 }

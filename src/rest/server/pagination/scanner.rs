@@ -121,7 +121,6 @@ fn handler_call(list: &ListView) -> Call {
         upload: None.into(),
         file: None,
         is_csv: false,
-        is_from_cli_0_3: call.is_from_cli_0_3,
         content: call.content,
         accept: call.accept,
         local_reads: call.local_reads,

@@ -75,9 +75,6 @@ pub struct SearchStep {
 impl SearchStep {
     /// The parsed query and what is not searched, as sentences for people.
     pub fn scope(&self) -> Vec<String> {
-        if self.query.is_empty() {
-            return vec!["The node runs an older release, which searches for operators literally and reports no gaps.".to_owned()];
-        }
         vec![
             format!("Query: {}.", self.query.join("; ")),
             format!("Not searched: {}.", self.not_searched.join("; ")),

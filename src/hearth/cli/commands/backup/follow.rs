@@ -20,7 +20,7 @@ use uuid::Uuid;
 
 use crate::cli::client::{ApiRequest, ApiResponse, Client};
 use crate::cli::connect_options::ConnectOptions;
-use crate::cli::failure::{is_error, is_unknown_endpoint, status_of};
+use crate::cli::failure::{is_error, status_of};
 use crate::cli::output::sanitize;
 use crate::cli::{Failure, Status, refusal, request};
 
@@ -123,11 +123,6 @@ impl Nodes {
                         return Ok(Some(response));
                     }
                     Err(error) if is_error(&error, ErrorKind::Gone) => is_lacking = true,
-                    Err(error) if is_unknown_endpoint(&error) => {
-                        failure.get_or_insert_with(|| {
-                            "the node runs a release without continuous backup; upgrade it".into()
-                        });
-                    }
                     Err(error) => {
                         failure = Some(error);
                         break;
@@ -187,29 +182,19 @@ impl Cluster for Nodes {
     }
 
     fn report(&self, cluster: Uuid, report: &FollowerReport) -> Result<(), Failure> {
-        let send = |error| {
-            let position = FollowerPosition {
-                cluster: cluster.to_string(),
-                target: report.target.clone(),
-                archived_index: report.archived,
-                error,
-            };
-
-            let request =
-                request::to_item(&api::backup_followers::REPORT, |_| Some(report.id.clone()))?;
-            let request = request
-                .json(&serde_json::to_value(position)?)
-                .with_timeout(POLL_TIMEOUT);
-            self.execute(&request).map(drop)
+        let position = FollowerPosition {
+            cluster: cluster.to_string(),
+            target: report.target.clone(),
+            archived_index: report.archived,
+            error: report.error.clone(),
         };
 
-        // Release 0.6 refuses the field.
-        match send(report.error.clone()) {
-            Err(refusal) if report.error.is_some() && status_of(&refusal) == Status::Failed => {
-                send(None)
-            }
-            sent => sent,
-        }
+        let request =
+            request::to_item(&api::backup_followers::REPORT, |_| Some(report.id.clone()))?;
+        let request = request
+            .json(&serde_json::to_value(position)?)
+            .with_timeout(POLL_TIMEOUT);
+        self.execute(&request).map(drop)
     }
 
     fn say(&self, text: &str) {

@@ -175,7 +175,7 @@ fn report_success(client: &Client) {
 fn report_failure(client: &Client, error: &Failure) {
     let status = error.downcast_ref::<Refusal>().map(|one| one.status);
     if matches!(status, None | Some(Status::Failed | Status::Unhealthy)) {
-        // The first error is the one to show, and older releases lack the endpoint.
+        // The first error is the one to show.
         let _ = client.send(&request::to(&api::backup::RECORD_FAILURE));
     }
 }

@@ -10,7 +10,6 @@ use serde_json::{Map, Value, json};
 use super::secrets;
 use super::source::DOMAIN;
 use crate::cli::client::Client;
-use crate::cli::failure::is_unknown_endpoint;
 use crate::cli::{Failure, request};
 
 /// The domain, and then the kinds in the order in which they are applied. Names and fields are sorted, and rules are in
@@ -55,13 +54,8 @@ pub(super) fn json(sections: Vec<(&str, Value)>) -> String {
 
 fn read_section(client: &Client, kind: Kind) -> Result<ManifestSection, Failure> {
     let request = request::to_item(&api::manifest::READ, |_| Some(kind.name().to_owned()))?;
-
-    match client.execute(&request) {
-        Err(failure) if is_unknown_endpoint(&failure) => {
-            Err("manifests need release 0.6 or later on every node that can respond".into())
-        }
-        response => Ok(serde_json::from_reader(BufReader::new(response?.reader()))?),
-    }
+    let response = client.execute(&request)?;
+    Ok(serde_json::from_reader(BufReader::new(response.reader()))?)
 }
 
 /// A bookmark outlives its last group or user, but could not be created like that.

@@ -1,4 +1,4 @@
-//! Sends a manifest to a node that has the endpoint, and says in which lines its errors are.
+//! Sends a manifest, and says in which lines its errors are.
 
 use std::time::Duration;
 
@@ -10,11 +10,8 @@ use ureq::http::header;
 use super::body::Body;
 use super::report_errors;
 use crate::cli::client::{ApiRequest, ApiResponse, Client};
-use crate::cli::failure::is_unknown_endpoint;
-use crate::cli::{Failure, Status, refusal};
+use crate::cli::{Failure, Status};
 
-/// How often each address is tried. A load balancer sends each attempt to another node.
-const ATTEMPTS_PER_ADDRESS: usize = 30;
 /// How often a request is sent while its API key is at its rate limit.
 const ATTEMPTS_WHILE_LIMITED: usize = 10;
 /// Pruning can take long however small the manifest is.
@@ -27,38 +24,7 @@ pub(super) fn send(
 ) -> Result<ChangeReport, Failure> {
     let request = request.clone().json(&body.json).with_extra_time(EXTRA_TIME);
 
-    match send_once(client, &request, body) {
-        Err(failure) if is_unknown_endpoint(&failure) => {}
-        result => return result,
-    }
-
-    // During a rolling upgrade, only some nodes have the endpoint.
-    let nodes = client.each_node();
-    for node in nodes
-        .iter()
-        .cycle()
-        .take(nodes.len() * ATTEMPTS_PER_ADDRESS)
-    {
-        match send_once(node, &request, body) {
-            Err(failure) if is_unknown_endpoint(&failure) || is_unreached(&failure) => {}
-            result => return result,
-        }
-    }
-    let remedy = "upgrade a node, give the address of an upgraded one with --url, or use the hearth command of the cluster's release";
-    Err(refusal(
-        Status::Failed,
-        format!("no node of release 0.7 or later has answered, so nothing was changed; {remedy}"),
-    ))
-}
-
-fn is_unreached(failure: &Failure) -> bool {
-    let refusal = failure.downcast_ref::<crate::cli::failure::Refusal>();
-    refusal
-        .is_some_and(|refusal| refusal.status == Status::Unavailable && refusal.response.is_none())
-}
-
-fn send_once(client: &Client, request: &ApiRequest, body: &Body) -> Result<ChangeReport, Failure> {
-    let response = within_rate_limit(client, request)?;
+    let response = within_rate_limit(client, &request)?;
     let status = response.status();
     if status == 200 {
         return Ok(serde_json::from_reader(std::io::BufReader::new(

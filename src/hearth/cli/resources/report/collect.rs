@@ -1,4 +1,4 @@
-//! Collects the parts of a report from the API, with fallbacks for older releases.
+//! Collects the parts of a report from the API, and lists those that are missing.
 
 use std::collections::BTreeMap;
 
@@ -81,10 +81,7 @@ fn send(client: &Client, endpoint: &Endpoint, query: &str) -> Result<ApiResponse
 
 /// The body of a successful response.
 fn body(response: ApiResponse) -> Result<String, Failure> {
-    match response.status() {
-        404 => Err("the responding node runs an older release that does not provide this".into()),
-        _ => response.success()?.text(),
-    }
+    response.success()?.text()
 }
 
 fn add_status(report: &mut Report, response: ApiResponse) -> Result<ClusterStatus, Failure> {
@@ -96,22 +93,18 @@ fn add_status(report: &mut Report, response: ApiResponse) -> Result<ClusterStatu
     Ok(status)
 }
 
-/// The folders of the archive are named after the ids. Older releases send no names.
+/// The folders of the archive are named after the ids.
 fn label(status: &ClusterStatus, id: u64) -> String {
-    match status
-        .node(id)
-        .map(|node| &node.name)
-        .filter(|name| !name.is_empty())
-    {
-        Some(name) => format!("node {id} ({name})"),
+    match status.node(id) {
+        Some(node) => format!("node {id} ({})", node.name),
         None => format!("node {id}"),
     }
 }
 
 fn summary(status: &ClusterStatus) -> Vec<String> {
     let (cluster, node) = (sanitize(&status.cluster_id), label(status, status.node_id));
-    let mut lines = vec![format!("Cluster {cluster}, as seen by {node}")];
-    lines.extend(Some(status.health.summary.clone()).filter(|line| !line.is_empty()));
+    let title = format!("Cluster {cluster}, as seen by {node}");
+    let mut lines = vec![title, status.health.summary.clone()];
     for node in &status.nodes.0 {
         let version = node.version.as_deref().unwrap_or("no response");
         lines.push(format!("  {}: {version}", label(status, node.id)));
