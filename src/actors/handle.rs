@@ -167,8 +167,7 @@ impl Replica for Actors {
     }
 
     fn has_urgent_entries(&self, first: u64) -> bool {
-        let may_delay = self.context.views.load().rules().delays_commits();
-        self.context.last_update.index() >= first || !may_delay
+        self.context.last_update.index() >= first
     }
 
     fn freeze(&self) -> Arc<State> {

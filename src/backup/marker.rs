@@ -9,9 +9,9 @@ use crate::{ArchiveError, Target};
 
 pub(crate) const KEY: &str = "hearth-archive.json";
 
-const UNLINKED_VERSION: u32 = 1;
-/// Release 0.6 would not see linked files, and restore an older state. This version makes it refuse instead.
-const LINKED_VERSION: u32 = 2;
+/// An archive of version 1 has no linked files. Release 0.6 would not see them, and restore an older state, so a follower
+/// raises the version before it adds any.
+const VERSION: u32 = 2;
 const BYTES_MAX: u64 = 64 << 10;
 const ID_CHARS: usize = 12;
 
@@ -35,7 +35,7 @@ impl Marker {
         };
 
         match serde_json::from_slice::<Self>(&bytes) {
-            Ok(marker) if marker.version > LINKED_VERSION => {
+            Ok(marker) if marker.version > VERSION => {
                 Err(target.error(KEY, "a newer release has written this archive"))
             }
             marker => Ok(marker.ok()),
@@ -57,42 +57,21 @@ impl Marker {
         places.extend(target.is_local().then(|| short_id(Uuid::nil(), label)));
 
         // The ids are not random, so that two followers that start together agree.
-        Ok(match stored {
-            None => Self {
-                version: UNLINKED_VERSION,
-                // The label of a bucket lacks its endpoint.
-                id: short_id(
-                    cluster,
-                    if target.is_local() {
-                        label
-                    } else {
-                        &fingerprint
-                    },
-                ),
-                places,
-            },
-            Some(own) if own.places.iter().any(|place| places.contains(place)) => own.clone(),
-            Some(of_0_6) if of_0_6.places.is_empty() => Self {
-                places,
-                ..of_0_6.clone()
-            },
-            Some(copied) => Self {
-                version: copied.version,
-                id: short_id(cluster, &fingerprint),
-                places,
-            },
+        let (id, places) = match stored {
+            None if target.is_local() => (short_id(cluster, label), places),
+            Some(own) if own.places.iter().any(|place| places.contains(place)) => {
+                (own.id.clone(), own.places.clone())
+            }
+            Some(of_0_6) if of_0_6.places.is_empty() => (of_0_6.id.clone(), places),
+            // The label of a bucket lacks its endpoint, and a copy can have the label of its original.
+            _ => (short_id(cluster, &fingerprint), places),
+        };
+
+        Ok(Self {
+            version: VERSION,
+            id,
+            places,
         })
-    }
-
-    pub(crate) fn allows_links(&self) -> bool {
-        self.version >= LINKED_VERSION
-    }
-
-    pub(crate) fn with_links(self) -> Self {
-        Self {
-            version: LINKED_VERSION,
-            ..self
-        }
     }
 }
 

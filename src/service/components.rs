@@ -64,9 +64,6 @@ impl ComponentManager {
             ))
         })?;
         let credentials = credentials(domain.clone(), secret.expose())?;
-        if may_upload {
-            self.check_upload_format()?;
-        }
         let state = self.backend.read_for(caller).await?;
         // The state machine refuses a second component, unless the request is a retry.
         let owner = domains::owner(&state, own, &domain);
@@ -101,13 +98,10 @@ impl ComponentManager {
         secret: Option<&Secret>,
         may_upload: Option<bool>,
     ) -> Result<(), ServiceError> {
-        // A precondition would not hold for a second entry.
-        let is_atomic = caller.condition.is_some()
-            || self.backend.local().rules().updates_components_atomically();
         match (secret, may_upload) {
             (None, None) => Err(Invalid::Missing("secret").into()),
             (Some(secret), None) => self.set_secret(caller, name, secret).await,
-            (Some(secret), Some(may_upload)) if is_atomic => {
+            (Some(secret), Some(may_upload)) => {
                 let domain = self.named(name)?;
                 let summary = format!("changed the secret of component {domain}");
                 let text = AuditText::with_details(summary, [format!("upload = {may_upload}")]);
@@ -116,23 +110,8 @@ impl ComponentManager {
                     .execute(Request::audited(caller, text, Command::Components(change)))
                     .await
             }
-            (secret, Some(may_upload)) => {
-                self.check_upload_format()?;
-                if let Some(secret) = secret {
-                    self.set_secret(&caller.nth(0), name, secret).await?;
-                }
-                self.allow_upload(caller, name, may_upload).await
-            }
+            (None, Some(may_upload)) => self.allow_upload(caller, name, may_upload).await,
         }
-    }
-
-    fn check_upload_format(&self) -> Result<(), ServiceError> {
-        let reason =
-            "Uploads by components require store format 4; finish the cluster's upgrade first";
-        let is_supported = self.backend.local().rules().uploads_through_api();
-        is_supported
-            .then_some(())
-            .ok_or_else(|| ServiceError::Temporary(reason.to_owned()))
     }
 
     /// Replaces a component's secret, and closes its connection if the secret differs.

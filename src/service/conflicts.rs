@@ -127,19 +127,12 @@ impl Retrier {
 
     /// The caller of one attempt, on the condition that the item is as in `state`.
     fn attempting(&self, caller: &Caller, number: usize, item: &Item, state: &State) -> Caller {
-        // Before format 5, a log entry cannot name a bookmark or a webhook.
-        let condition = item.is_supported_in(state).then(|| {
-            let key = self.backend.tag_key();
-            let tag = state.tag(&key, item);
-            Arc::new(Condition::new(Precondition::unchanged(
-                key,
-                item.clone(),
-                tag,
-            )))
-        });
+        let key = self.backend.tag_key();
+        let tag = state.tag(&key, item);
+        let precondition = Precondition::unchanged(key, item.clone(), tag);
 
         Caller {
-            condition,
+            condition: Some(Arc::new(Condition::new(precondition))),
             idempotency_key: caller.idempotency_key.map(|key| attempt_key(key, number)),
             ..caller.clone()
         }

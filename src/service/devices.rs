@@ -45,9 +45,8 @@ impl DeviceManager {
     /// The lifetime of a new token in milliseconds; `None` if no tokens are issued.
     pub fn token_lifetime(&self) -> Option<i64> {
         let state = self.backend.local();
-        let days = Some(TOKEN_DAYS.get(&state)).filter(|days| *days > 0);
-        days.filter(|_| state.rules().has_devices())
-            .map(|days| days * DAY_MS)
+        let days = TOKEN_DAYS.get(&state);
+        (days > 0).then(|| days * DAY_MS)
     }
 
     /// The tokens of a device that this node can verify, possibly including expired ones.

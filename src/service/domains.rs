@@ -58,13 +58,13 @@ impl DomainOwner {
 
 /// The JID of the PubSub service, or `None` if it is not offered.
 pub fn pubsub_service(state: &State, own: &Domain) -> Option<BareJid> {
-    let is_enabled = state.rules().has_pubsub() && PUBSUB_ENABLED.get(state);
+    let is_enabled = PUBSUB_ENABLED.get(state);
     pubsub::service(own).filter(|jid| is_enabled && is_unclaimed(state, jid))
 }
 
 /// The JID of the upload service, or `None` if it is not offered.
 pub fn upload_service(state: &State, own: &Domain) -> Option<BareJid> {
-    let is_enabled = state.rules().has_uploads() && UPLOAD_ENABLED.get(state);
+    let is_enabled = UPLOAD_ENABLED.get(state);
     let jid = BareJid::parse(&format!("upload.{own}")).ok();
     jid.filter(|jid| is_enabled && is_unclaimed(state, jid))
 }

@@ -117,8 +117,7 @@ impl GroupManager {
     /// Renames a group in everything that refers to it.
     ///
     /// # Errors
-    /// The new name is invalid or taken, the directory manages the group, or the cluster is unavailable or writes an older
-    /// format.
+    /// The new name is invalid or taken, the directory manages the group, or the cluster is unavailable.
     pub async fn rename_group(
         &self,
         caller: &Caller,

@@ -3,9 +3,8 @@
 use hearth_base::escape::escape_node;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
-use hearth_state::{FormatRules, State};
+use hearth_state::State;
 
-use crate::ServiceError;
 use crate::properties::types::Text;
 use crate::properties::{
     OIDC_CLIENT_ID, OIDC_CLIENT_SECRET, OIDC_CONSOLE_URL, OIDC_EXCLUDED_USERS, OIDC_ISSUER,
@@ -47,8 +46,7 @@ impl Settings {
     /// # Errors
     /// A required property is not set.
     pub(crate) fn read(state: &State) -> Result<Option<Self>, String> {
-        let issuer = OIDC_ISSUER.get(state);
-        let Some(issuer) = issuer.filter(|_| state.rules().has_single_sign_on()) else {
+        let Some(issuer) = OIDC_ISSUER.get(state) else {
             return Ok(None);
         };
         let required = |property: &Property<Text>| match property.get(state) {
@@ -120,18 +118,6 @@ impl Settings {
         let escaped = escape_node(lower.strip_suffix(&self.username_suffix)?);
         let username = Localpart::parse(&escaped).ok()?;
         (username.as_str() == escaped && value.chars().all(is_simple_case)).then_some(username)
-    }
-}
-
-/// # Errors
-/// The cluster writes a format that cannot store bindings and does not guard the settings.
-pub(crate) fn check_format(state: &State) -> Result<(), ServiceError> {
-    match state.rules().has_single_sign_on() {
-        true => Ok(()),
-        false => Err(ServiceError::Temporary(format!(
-            "OpenID Connect needs store format {}, which is written once all nodes run a release that supports it",
-            FormatRules::first_format(FormatRules::has_single_sign_on)
-        ))),
     }
 }
 

@@ -7,20 +7,16 @@ use std::sync::Arc;
 use hearth_base::ids;
 use hearth_base::jid::BareJid;
 use hearth_base::secrets::SecretHash;
-use hearth_state::properties::{
-    ARCHIVING_POLICY, Command as Change, MAX_KEY_CHARS, MAX_VALUE_CHARS, OIDC, RECORD_ALL,
-    canonical_key,
-};
+use hearth_state::properties::{Command as Change, MAX_KEY_CHARS, MAX_VALUE_CHARS, canonical_key};
 use hearth_state::{Command, Refusal, State};
 
 pub(crate) use self::edits::edit_text;
 use crate::backend::Request;
 use crate::properties::{
-    ADMINS, API_SECRET, DOMAIN, LDAP_ALLOW_PLAINTEXT, MASK, exists, is_listed, is_masked,
-    validation,
+    ADMINS, API_SECRET, DOMAIN, MASK, exists, is_listed, is_masked, validation,
 };
 use crate::roles::{ExternalDirectory, RoleChecker};
-use crate::{AuditText, Backend, Caller, Invalid, ServiceError, oidc_settings};
+use crate::{AuditText, Backend, Caller, Invalid, ServiceError};
 
 /// Whether a comma-separated list contains this JID.
 fn contains_jid(list: &str, jid: &BareJid) -> bool {
@@ -141,22 +137,6 @@ impl PropertyManager {
         Invalid::check_length(&value, MAX_VALUE_CHARS, "The property value", key)?;
         if value == MASK && is_masked(&self.backend.local(), key) {
             return Err(Invalid::Masked(key.into()).into());
-        }
-        // An older format does not guard these properties, so the upgrade drops them.
-        if key.split('.').next() == Some(OIDC) {
-            oidc_settings::check_format(&self.backend.local())?;
-        }
-        // Nodes of an older release would ignore these.
-        let is_new = ARCHIVING_POLICY.contains(&key) || key == LDAP_ALLOW_PLAINTEXT.key;
-        if is_new && !self.backend.local().rules().has_archiving_policy() {
-            let reason =
-                format!("{key} requires store format 4; finish the cluster's upgrade first");
-            return Err(ServiceError::Temporary(reason));
-        }
-        if key == RECORD_ALL && !self.backend.local().rules().has_recording() {
-            let reason =
-                format!("{key} requires store format 5; finish the cluster's upgrade first");
-            return Err(ServiceError::Temporary(reason));
         }
         validation::validate(key, &value, self.backend.domain())?;
         match canonical_key(key) == API_SECRET.key {

@@ -5,15 +5,10 @@ use std::sync::Arc;
 use hearth_base::jid::{Jid, Localpart};
 use hearth_state::messages::push::{Command as Change, MAX_RESULTS, PushResult, Target};
 use hearth_state::sessions::SessionRef;
-use hearth_state::{Command, State, messages};
+use hearth_state::{Command, messages};
 
 use crate::backend::Request;
 use crate::{AuditText, Backend, Caller, ServiceError};
-
-/// Whether the cluster writes a format that has push registrations.
-pub fn is_available(state: &State) -> bool {
-    state.rules().has_push()
-}
 
 pub struct PushManager {
     backend: Arc<Backend>,

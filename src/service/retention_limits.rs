@@ -7,11 +7,7 @@ use crate::Backend;
 
 /// The limits that are set, given the `configured` ones.
 pub(crate) fn requested_limits(state: &State, configured: ArchiveLimits) -> RetentionLimits {
-    let mut properties = state.properties.retention();
-    properties.max_age = properties
-        .max_age
-        .filter(|_| state.rules().has_archiving_policy());
-    RetentionLimits::new(configured, properties)
+    RetentionLimits::new(configured, state.properties.retention())
 }
 
 /// The limits that apply. They are longer than the requested ones while those are delayed.

@@ -7,6 +7,8 @@ use hearth_base::formats::{self, NEWEST, OLDEST};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::FormatRules;
+
 /// The initial buffer size. Most entries and records fit.
 const INITIAL_CAPACITY: usize = 256;
 
@@ -110,6 +112,11 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
 /// The format of what [`encode`] wrote.
 pub fn format_of(bytes: &[u8]) -> Option<u8> {
     bytes.first().copied()
+}
+
+/// Whether a record of a snapshot or a backup is from a store that has its tables in segment files.
+pub fn keeps_tables_in_segments(record: &[u8]) -> bool {
+    format_of(record).is_some_and(|format| FormatRules::of(format).keeps_tables_in_segments())
 }
 
 fn check(format: u8) -> Result<(), DecodeError> {

@@ -3,13 +3,19 @@
 //! Old and new nodes must get the same result from the same log entry, so a changed rule applies
 //! only from a new format on. Code asks for a rule by name, and never compares a format with a
 //! number. The state machine asks [`Context::rules`](crate::Context::rules), the rules of the entry.
-//! Code that proposes commands asks [`State::rules`](crate::State::rules), those of the cluster.
+//! Code that proposes commands asks [`State::rules`], those of the cluster.
+//!
+//! Only the rules of the newest format are public. No node serves below
+//! [`OLDEST_SERVED`](hearth_base::formats::OLDEST_SERVED), so for other crates all earlier rules hold.
+//! This crate still needs them to apply stored log entries.
 //!
 //! The rules of a released format never change. Fields and variants that a format added are marked
 //! with [`Since`](hearth_base::formats::Since) instead. Code that only old formats reach is in the
 //! modules named `legacy_formats`. See docs/formats.md.
 
 use hearth_base::formats::{NEWEST, OLDEST};
+
+use crate::State;
 
 /// The rules of one store format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,13 +33,20 @@ impl FormatRules {
     }
 }
 
-/// Defines predicates that hold from a format on.
+impl State {
+    /// Whether its deletions are in the journal. A state from an old backup can predate that.
+    pub fn has_deletion_journal(&self) -> bool {
+        self.rules().journals_deletions()
+    }
+}
+
+/// Defines predicates that hold from a format on, with the given visibility.
 macro_rules! since {
-    (format $format:literal: $($(#[$doc:meta])+ $rule:ident,)*) => {
+    ($visibility:vis format $format:literal: $($(#[$doc:meta])+ $rule:ident,)*) => {
         impl FormatRules {
             $(
                 $(#[$doc])+
-                pub const fn $rule(self) -> bool {
+                $visibility const fn $rule(self) -> bool {
                     self.0 >= $format
                 }
             )*
@@ -42,26 +55,18 @@ macro_rules! since {
 }
 
 since! {
-    format 2:
+    pub(crate) format 2:
 
     // Accounts and permissions
 
-    /// A login can replace a weak password hash.
-    upgrades_password_hashes,
-    /// SASL2 logins record their device, and can be issued a token.
-    has_devices,
     /// Logins and logouts set the time at which a user was last seen.
     records_last_seen,
     /// The entry that creates an account sends its welcome message.
     sends_welcome_message,
-    /// Users and groups can come from an LDAP directory.
-    has_ldap,
     /// A change of the administrators ends only the console logins of former ones.
     has_delegated_admins,
     /// The state machine checks the scopes of the caller, as the API does.
     checks_scopes,
-    /// An API key has the time of its last use.
-    records_api_key_use,
     /// The members of the group that a property names are administrators.
     has_admin_group,
     /// Only administrators can change the LDAP settings and the administrators' group.
@@ -71,8 +76,6 @@ since! {
 
     // Sessions and messages
 
-    /// A session can move to another node.
-    hands_over_sessions,
     /// A session acknowledges carbon copies like the messages addressed to it.
     confirms_carbon_copies,
     /// An acknowledgement also counts for the user's sessions on a dead node.
@@ -89,10 +92,6 @@ since! {
     indexes_message_authors,
     /// Timestamps in the archive go back when a wrong clock is corrected.
     corrects_archive_clock,
-    /// Users can upload files.
-    has_uploads,
-    /// PubSub and PEP exist, and hold the bookmarks and avatars.
-    has_pubsub,
 
     // Rooms
 
@@ -104,10 +103,6 @@ since! {
     tells_joins_from_presence_updates,
     /// The departure of an occupant whose node is lost is announced only after a delay.
     lets_lost_occupants_return,
-    /// An occupant can leave with a parting message.
-    has_parting_presence,
-    /// A destroyed room can pass on the password of its alternative.
-    has_alternative_room_password,
     /// Giving an occupant the role that they have is a no-op, also for owners and admins.
     accepts_unchanged_roles,
     /// An admin who bans themselves, another admin or an owner gets a specific refusal.
@@ -124,7 +119,7 @@ since! {
 }
 
 since! {
-    format 3:
+    pub(crate) format 3:
 
     // Limits
 
@@ -146,10 +141,6 @@ since! {
     limits_jobs_per_caller,
     /// The failures that jobs keep have a maximum size.
     limits_job_failure_bytes,
-    /// A job stores the errors that its submitter expects for individual lines.
-    has_expected_job_errors,
-    /// Every node remembers the steps of a job's upload. Release 0.2.0 did not.
-    records_job_steps,
     /// A job follows the rename or deletion of its owner.
     jobs_follow_owner,
 
@@ -168,14 +159,6 @@ since! {
     has_login_tokens,
     /// Accounts can be bound to the users of an OpenID Connect provider.
     has_single_sign_on,
-    /// LDAP entries are stored with a stable id and a fingerprint of their password.
-    stores_ldap_ids,
-    /// A login with a changed LDAP password revokes what the old one has granted.
-    revokes_after_ldap_password_change,
-    /// A user's own vCard is kept while an LDAP mapping replaces it.
-    keeps_own_vcard_while_mapped,
-    /// vCard4 and vcard-temp are views of one profile.
-    merges_vcard_formats,
 
     // Sessions and messages
 
@@ -187,12 +170,8 @@ since! {
     skips_offline_messages_already_sent,
     /// An account can do without an offline queue.
     has_optional_offline_queue,
-    /// Retracted and moderated messages are replaced in the archive.
-    has_tombstones,
     /// Users have privacy lists with limits, and not only a blocklist.
     has_privacy_lists,
-    /// Devices can register for push notifications.
-    has_push,
     /// Users of other servers and components can join rooms, be invited and subscribe to PubSub
     /// nodes.
     has_federation,
@@ -209,22 +188,14 @@ since! {
     reports_shared_rosters,
     /// The change feed reports chat services.
     reports_chat_services,
-    /// The end of a webhook's batch in flight is replicated, so that it survives a failover.
-    stores_webhook_batches,
-    /// Sorted lists ignore case and accents, and their cursors have a bounded length.
-    has_cursor_version_2,
-    /// Archived messages are compressed on disk.
-    compresses_archive,
-    /// Every release that writes this format keeps a history of its node.
-    has_node_history,
 }
 
 since! {
-    format 4:
+    pub(crate) format 4:
 
     /// Raising the format expires no position of a change feed that exists but is still empty.
     keeps_empty_feed_on_raise,
-    /// Each node moves its tables from sled to segment files, which older releases cannot read.
+    /// The tables are in segment files, not in sled.
     keeps_tables_in_segments,
 
     // Accounts and permissions
@@ -242,8 +213,6 @@ since! {
     protects_stronger_keys,
     /// Login tokens and messages in the name of a delegated administrator need none of their scopes.
     treats_delegated_admins_as_chat_users,
-    /// A session opens only for the account that its client authenticated as.
-    binds_authenticated_account,
 
     // Contacts and rooms
 
@@ -278,8 +247,6 @@ since! {
     /// Messages from rooms, nodes and the server are delivered by the same rules as all others, and fill an offline
     /// queue no further than those of guests. A request invites each account once.
     has_one_delivery_path,
-    /// The errors for refused messages of another server wait in the queue of its link.
-    queues_bounces,
 
     // Administrative controls
 
@@ -288,28 +255,12 @@ since! {
 }
 
 since! {
-    format 5:
+    pub(crate) format 5:
 
     /// A webhook records the reach of an owner whose permissions end, and a takeover limits it to a reach.
     keeps_webhook_reach,
-    /// The state lists the records of tables whose loss an operator has accepted.
-    records_losses,
-    /// The limits that the members' configurations set for the archive are in the state.
-    stores_archive_limits,
     /// Accounts, groups and rooms can be undeleted. The audit entry of a deletion names the account's archive.
     has_undeletion,
-    /// A handover sends what the client has not seen as a position, instead of as stanzas.
-    hands_over_positions,
-    /// The leader may delay a commit index, because a follower asks for it when a relayed stanza needs it.
-    delays_commits,
-    /// A drain records the maintenance of its node, with a deadline.
-    records_maintenance,
-    /// A release that knows this format exchanges incident records, whichever format its cluster writes.
-    keeps_incident_records,
-    /// The state has the zone of each member, and the leader that an operator has chosen.
-    stores_placement,
-    /// Operators can mute the notifications about a health check or a node.
-    has_silences,
     /// Messages with a storage hint and those of rooms without an archive are unlisted, and so discarded.
     unlists_all_unarchived,
     /// `conversation.recordAll` takes effect, and only administrators can change it.
@@ -320,25 +271,17 @@ since! {
     presumes_memberships,
     /// An API key for one account writes only to rooms that the account can access, and not under the server's nickname.
     checks_room_access_of_keys,
-    /// A private reply or edit through the API names the user who must have the recipient's nickname.
-    checks_nickname_holder,
     /// The state has the periods in which messages were not archived, and the last names of renamed accounts.
     tracks_search_coverage,
-    /// One entry changes both the secret of a component and whether it may upload.
-    updates_components_atomically,
 }
 
 since! {
-    format 6:
+    pub(crate) format 6:
 
     /// The role of an administrator can expire, and can be limited to client addresses.
     limits_administrators,
     /// An import stores a receipt, so that repeating it adds only what it has skipped.
     stores_import_receipts,
-    /// A password that the directory has refused stops counting during an outage.
-    forgets_refused_passwords,
-    /// The state has the number of directory users after the last completed sync.
-    records_completed_syncs,
     /// Bans and deny rules hold for the last members of a lost group, and every deleted group leaves the properties.
     keeps_restrictions_of_lost_groups,
     /// Only a takeover frees an API key from its holder, and a key is suspended when its holder's role ends.
@@ -350,34 +293,19 @@ since! {
     guards_retention,
     /// An update that leaves an account or a room as it is keeps its modification time. The same credentials revoke nothing.
     ignores_unchanged_updates,
-    /// The state has the best failure tolerance that the cluster has had.
-    records_tolerance,
-    /// A restore or a recovery is recorded, and no id of the lost history is issued again.
-    records_rewinds,
-    /// The state has the position of each backup follower.
-    records_backup_followers,
 }
 
 since! {
-    format 7:
-    /// The state has the last cluster time, and a jump of more than a day holds deletions.
-    records_time,
+    pub(crate) format 7:
+
     /// The state has the networks that have recently used each credential, and how often an account's login throttle was lifted.
     records_known_networks,
-    /// Each node syncs its log in a journal, which older releases do not read.
-    has_log_journal,
-    /// The files of a backup archive name the digests of the entries at their ends, and older releases do not read them.
-    links_backup_archives,
     /// A backup follower's last report counts even if its index is lower, and can have an error.
     records_follower_errors,
-    /// One entry can hold several commands that apply together, and a patch names single fields and entries.
-    has_atomic_changes,
-    /// An audit entry names the accounts and rooms that it is about.
-    names_audit_subjects,
 }
 
 since! {
-    format 8:
+    pub format 8:
 
     /// A new or renamed group cannot differ from another only in letter case or surrounding spaces.
     refuses_twin_groups,

@@ -1,7 +1,7 @@
 //! Requests that read and change privacy lists (XEP-0016 §2.3 to §2.8).
 
+use hearth_service::privacy::unknown_group;
 use hearth_service::privacy::xml::{self, ParseError};
-use hearth_service::privacy::{has_privacy_lists, unknown_group};
 use hearth_state::State;
 use hearth_state::blocks::Change;
 use hearth_xml::Element;
@@ -63,10 +63,6 @@ impl IqRequest<'_> {
     }
 
     fn privacy_change(&self, state: &State, child: &Element) -> Result<Change, StanzaError> {
-        if !has_privacy_lists(state) {
-            let error = StanzaError::new(StanzaCondition::FeatureNotImplemented);
-            return Err(error.with_text("privacy lists are read-only until all nodes are upgraded"));
-        }
         // Some clients decline a list with an empty name.
         let name = child.attr("name").filter(|name| !name.is_empty());
         let optional_name = || name.map(|name| xml::parse_name(Some(name))).transpose();

@@ -3,7 +3,6 @@
 //! The bookmark list is the exception: it is a view of the PEP items that newer clients use.
 
 use hearth_service::profiles::BOOKMARK_LIST;
-use hearth_service::pubsub::is_pubsub_available;
 use hearth_xml::ns;
 use hearth_xml::{Element, Limits};
 
@@ -39,7 +38,7 @@ impl IqRequest<'_> {
             return Err(error.with_text("the element exceeds the size limit of 64 KiB"));
         }
         let (session, service) = (self.session, self.session.service());
-        if self.is_bookmark_list(element) {
+        if key(element) == BOOKMARK_LIST {
             session.set_bookmark_list(&text).await?;
             return Ok(None);
         }
@@ -50,16 +49,12 @@ impl IqRequest<'_> {
         Ok(None)
     }
 
-    fn is_bookmark_list(&self, element: &Element) -> bool {
-        is_pubsub_available(&self.session.service().local()) && key(element) == BOOKMARK_LIST
-    }
-
     /// The element stored under this name and namespace, or else the empty element from the
     /// request.
     async fn load_private(&self, element: &Element) -> IqResult {
         let query = Element::new("query", ns::PRIVATE);
         let state = self.session.service().local();
-        if self.is_bookmark_list(element) {
+        if key(element) == BOOKMARK_LIST {
             let list = self.session.bookmark_list(&state).await?;
             return Ok(Some(query.with_child(list)));
         }

@@ -3,9 +3,8 @@
 
 use hearth_base::jid::Jid;
 use hearth_service::messages::retraction::{
-    Conversation, Request, RetractionError, author_markers, has_tombstones,
+    Conversation, Request, RetractionError, author_markers,
 };
-use hearth_state::State;
 use hearth_xml::Element;
 use hearth_xml::ns;
 
@@ -13,17 +12,12 @@ use crate::sender::Sender;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The features of an archive that replaces retracted messages with tombstones.
-pub(crate) fn features(state: &State) -> &'static [&'static str] {
-    match has_tombstones(state) {
-        true => &[
-            ns::RETRACT,
-            "urn:xmpp:message-retract:1#tombstone",
-            ns::RETRACT_0,
-            "urn:xmpp:message-retract:0#tombstone",
-        ],
-        false => &[],
-    }
-}
+pub(crate) const FEATURES: &[&str] = &[
+    ns::RETRACT,
+    "urn:xmpp:message-retract:1#tombstone",
+    ns::RETRACT_0,
+    "urn:xmpp:message-retract:0#tombstone",
+];
 
 /// The children of a message that name a retracted message in their `id`.
 fn references(stanza: &Element) -> impl Iterator<Item = &Element> {
@@ -73,16 +67,13 @@ impl Sender {
     }
 
     /// Replaces the message that a retraction names with a tombstone. The caller then routes the
-    /// retraction. While the cluster writes an older format, that is all that happens.
+    /// retraction.
     pub(crate) async fn retract(
         &self,
         stanza: &mut Element,
         conversation: Conversation,
     ) -> Result<(), StanzaError> {
         let service = self.service();
-        if !has_tombstones(&service.local()) {
-            return Ok(());
-        }
         let ids = retracted_ids(stanza)?;
         let request = Request {
             by: self.jid.clone(),

@@ -10,6 +10,8 @@ from harness.node import OLD, Node
 
 # The names whose promises the upgrade notes withdraw.
 WITHDRAWN = {"Prefer", "Preference-Applied", "PreferenceApplied", "encrypted", "encypted"}
+# 0.7 responded with it only during an upgrade from 0.6.
+WITHDRAWN_RESPONSE = ("paths", "/properties", "patch", "responses", "412")
 
 
 def promises(value, path=()):
@@ -26,6 +28,8 @@ def promises(value, path=()):
 
 
 def is_withdrawn(promise):
+    if promise[: len(WITHDRAWN_RESPONSE)] == WITHDRAWN_RESPONSE:
+        return True
     return any(kind in ("parameters", "headers") and name in WITHDRAWN for kind, name in itertools.pairwise(promise))
 
 

@@ -8,15 +8,14 @@ use std::time::{Duration, Instant};
 
 use hearth_base::clock::Timestamp;
 use hearth_raft::backup::LogBatch;
-use hearth_state::{FormatRules, encoding};
 use uuid::Uuid;
 
 use super::uploads::Uploads;
 use super::{Advance, Cluster};
+use crate::BoxError;
 use crate::marker::Marker;
 use crate::names::{History, Point, Segment, SegmentKind};
 use crate::writer::ArchiveWriter;
-use crate::{ArchiveError, BoxError};
 
 /// How long bookkeeping entries wait for a write to be stored with. A node keeps its log for twice as long.
 const IDLE_FLUSH_INTERVAL: Duration = Duration::from_secs(300);
@@ -184,19 +183,10 @@ impl Cursor {
             .entries
             .iter()
             .rfind(|(index, _)| *index <= batch.last_write);
-        let Some(mut end) = writes.or(batch.entries.last()).map(Point::of) else {
+        let Some(end) = writes.or(batch.entries.last()).map(Point::of) else {
             return Ok(());
         };
         let bookkeeping = batch.split_off(end.index);
-
-        let mut formats = batch
-            .entries
-            .iter()
-            .filter_map(|(_, entry)| encoding::format_of(entry));
-        match self.stored.is_linked() || formats.any(allows_links) {
-            true => self.allow_links()?,
-            false => end.digest = None,
-        }
 
         // Before the segment, so that no stored entry names a file that is not stored.
         for upload in &batch.uploads {
@@ -222,16 +212,6 @@ impl Cursor {
         Ok(())
     }
 
-    /// Must precede the first linked file.
-    pub(super) fn allow_links(&mut self) -> Result<(), ArchiveError> {
-        if !self.marker.allows_links() {
-            let marker = self.marker.clone().with_links();
-            self.writer.write_marker(&marker)?;
-            self.marker = marker;
-        }
-        Ok(())
-    }
-
     pub(super) fn fetch_uploads_if_due(&mut self) -> Option<Result<(), BoxError>> {
         self.uploads
             .fetch_if_due(&*self.cluster, &self.writer, self.history)
@@ -241,9 +221,4 @@ impl Cursor {
     pub(super) fn make_uploads_due(&mut self) {
         self.uploads.make_due();
     }
-}
-
-/// Whether a cluster that writes this format can no longer return to a release that does not read linked files.
-pub(super) fn allows_links(format: u8) -> bool {
-    FormatRules::of(format).links_backup_archives()
 }

@@ -8,7 +8,7 @@ use uuid::Uuid;
 use super::Follower;
 use super::base::DURING_ELECTION;
 use super::check::CheckedChain;
-use super::cursor::{Cursor, allows_links, read_log};
+use super::cursor::{Cursor, read_log};
 use super::status::Activity;
 use crate::marker::Marker;
 use crate::names::{History, Point, Segment, SegmentKind, Successor};
@@ -39,7 +39,7 @@ impl Follower {
         let end = self.cluster.read_log(None)?.ok_or("the node has no log")?;
         let target = &self.writer.target;
         let stored_marker = Marker::read(target)?;
-        let mut marker = Marker::expected(
+        let marker = Marker::expected(
             stored_marker.as_ref(),
             target,
             &self.status.label,
@@ -59,13 +59,6 @@ impl Follower {
         self.checks.restart(None);
         self.status.clear(Activity::Listing);
 
-        if catalog
-            .timelines()
-            .filter_map(Timeline::tip)
-            .any(Point::is_linked)
-        {
-            marker = marker.with_links();
-        }
         if stored_marker.as_ref() != Some(&marker) {
             self.writer.write_marker(&marker)?;
         }
@@ -222,25 +215,7 @@ impl Follower {
             .filter(|entry| entry.index == base.index)
             .ok_or(DURING_ELECTION)?;
 
-        let is_linked = allows_links(base.format);
-        if !is_linked && history.number > 1 {
-            return Err(format!(
-                "the archive has log entries of cluster {} that the cluster lacks, as after a return to disk snapshots; \
-                 until the cluster has store format 7, follow it to a new target",
-                history.cluster
-            )
-            .into());
-        }
-
-        let start = if is_linked {
-            entry
-        } else {
-            Point::unlinked(entry.index)
-        };
-        let mut cursor = Cursor::new(self, (history, marker), [start, entry], base.time);
-        if is_linked {
-            cursor.allow_links()?;
-        }
+        let cursor = Cursor::new(self, (history, marker), [entry, entry], base.time);
 
         // The mark makes a restore fail until the base is stored, rather than return the earlier state as the latest.
         let (before, notice) = match cause {
@@ -267,7 +242,7 @@ impl Follower {
         };
         let gap = Segment {
             before,
-            end: start,
+            end: entry,
             time: base.time,
             kind: SegmentKind::Gap,
             uploads: 0,

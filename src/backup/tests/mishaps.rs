@@ -91,35 +91,25 @@ fn what_follows_a_hole_is_not_called_harmless() {
 }
 
 #[test]
-fn before_format_7_the_files_stay_as_release_0_6_names_them_and_a_rollback_is_refused() {
+fn an_archive_without_links_is_continued_with_linked_files() {
     let site = Site::new(6);
     let mut follower = site.follower();
     (0..3).for_each(|_| upload(&site, &mut follower));
-    let files = site.files("");
+    site.remove_links();
+    let marker = || fs::read_to_string(site.dir.path().join(marker::KEY)).unwrap();
+    assert!(marker().contains(r#""version":1"#));
+    assert_latest_is_restored(&site);
 
-    let hyphens = |folder| {
-        site.files(folder)[0]
-            .file_name()
-            .unwrap()
-            .to_string_lossy()
-            .matches('-')
-            .count()
-    };
-    assert_eq!([hyphens("/base/"), hyphens("/log/")], [1, 2]);
-    assert!(
-        !Marker::read(&site.target())
-            .unwrap()
-            .unwrap()
-            .allows_links()
+    site.cluster.lock().raise_format(NEWEST);
+    upload(&site, &mut site.follower());
+
+    assert_eq!(site.error(), None);
+    assert_eq!(
+        [site.files("/base/").len(), site.files("-none-").len()],
+        [1, 1]
     );
-
-    // The log passes the archive's end before a new follower looks at it.
-    site.cluster.lock().roll_back(3, false);
-    (0..5).for_each(|_| site.cluster.lock().upload());
-    site.follower().catch_up();
-
-    assert!(site.error().unwrap().contains("new target"));
-    assert_eq!(site.files(""), files);
+    assert!(marker().contains(r#""version":2"#));
+    assert_latest_is_restored(&site);
 }
 
 #[test]
@@ -331,10 +321,5 @@ fn an_empty_marker_stops_neither_a_restore_nor_a_follower() {
     assert_latest_is_restored(&site);
 
     site.follower().catch_up();
-    assert!(
-        Marker::read(&site.target())
-            .unwrap()
-            .unwrap()
-            .allows_links()
-    );
+    assert!(Marker::read(&site.target()).unwrap().is_some());
 }

@@ -8,6 +8,7 @@ mod restores;
 mod target;
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,7 +23,7 @@ use self::target::{Faults, Unreliable};
 use crate::encryption::{Keys, Recipient};
 use crate::{
     Archive, ArchiveError, Choice, Follower, FollowerOptions, Goal, Restoration, RestoreOptions,
-    Target,
+    Target, marker,
 };
 
 struct Site {
@@ -83,6 +84,23 @@ impl Site {
         keys.retain(|key| key.contains(text));
         keys.sort();
         keys.iter().map(|key| self.dir.path().join(key)).collect()
+    }
+
+    /// Turns the archive into one of release 0.6, whose names do not link the files.
+    fn remove_links(&self) {
+        for (folder, fields) in [("/base/", 2), ("/log/", 3)] {
+            for path in self.files(folder) {
+                let stem = path.file_stem().unwrap().to_str().unwrap();
+                let name = Vec::from_iter(stem.split('-').take(fields)).join("-");
+                let extension = path.extension().unwrap();
+                fs::rename(&path, path.with_file_name(name).with_extension(extension)).unwrap();
+            }
+        }
+
+        let marker = self.dir.path().join(marker::KEY);
+        if let Ok(text) = fs::read_to_string(&marker) {
+            fs::write(marker, text.replace(r#""version":2"#, r#""version":1"#)).unwrap();
+        }
     }
 
     fn options(&self, goal: Goal) -> RestoreOptions<'_> {

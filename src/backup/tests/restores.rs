@@ -147,7 +147,7 @@ impl Run {
             }
             Operation::Upload => site.cluster.lock().upload(),
             Operation::Elect => site.cluster.lock().elect(),
-            Operation::Upgrade => site.cluster.lock().raise_format(NEWEST),
+            Operation::Upgrade => self.upgrade(),
             Operation::Purge => site.cluster.lock().purge(),
             Operation::NextDay => {
                 let mut cluster = site.cluster.lock();
@@ -160,6 +160,16 @@ impl Run {
             Operation::Break(changes) => site.faults.lock().changes_left = Some(changes),
             Operation::Repair => self.repair(),
         }
+    }
+
+    /// What was stored before the first upgrade counts as the work of an old follower.
+    fn upgrade(&mut self) {
+        let site = &self.site;
+        if site.cluster.lock().indexes_in(NEWEST).is_empty() {
+            site.remove_links();
+            self.followers = [site.follower(), site.follower()];
+        }
+        site.cluster.lock().raise_format(NEWEST);
     }
 
     fn repair(&self) {

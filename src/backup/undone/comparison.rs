@@ -98,7 +98,7 @@ fn accounts(restored: &State, latest: &State, fates: &Fates, domain: &Domain) ->
     let mut undone: Vec<_> = erased.collect();
 
     // Only the journal tells an erasure from a deletion.
-    let deletion = match restored.rules().journals_deletions() {
+    let deletion = match restored.has_deletion_journal() {
         true => "deletion",
         false => "deletion, erasure or renaming",
     };

@@ -315,7 +315,7 @@ checks! {
     Configuration = "configuration", Warning, about Cluster by AnyNode, impact None,
         "Set the same value on all nodes, and restart them one at a time.";
     /// Only some nodes have a zone, a zone looks mistyped,
-    /// no node is in `cluster.leaderZone`, or zones wait for store format 5.
+    /// or no node is in `cluster.leaderZone`.
     Zones = "zones", Warning, about Cluster by Status, impact None,
         "Check each node's `cluster.zone` and the property `cluster.leaderZone`.";
     /// A node is in planned maintenance: drained, away, or starting again. After its deadline the

@@ -45,7 +45,7 @@ pub(crate) fn version_field(call: &Call, item: &Item, current: impl Render) -> M
 ///
 /// # Errors
 /// 409 if the precondition is already false, because handlers compare the form with the request's
-/// state. During an upgrade, this is the only check for an item that the log cannot name yet.
+/// state.
 pub(crate) fn unless_changed(call: &Call, item: Item) -> Result<Caller> {
     let mut caller = call.caller();
     if !call.form.has(VERSION_FIELD) {
@@ -54,12 +54,11 @@ pub(crate) fn unless_changed(call: &Call, item: Item) -> Result<Caller> {
     if is_outdated(call, &item) && !call.was_applied() {
         return Err(Refusal::PreconditionFailed.into());
     }
-    if item.is_supported_in(&call.state) {
-        let key = call.service().tag_key();
-        let tag = call.state.tag(&key, &item);
-        let precondition = Precondition::unchanged(key, item, tag);
-        caller.condition = Some(Arc::new(Condition::new(precondition)));
-    }
+
+    let key = call.service().tag_key();
+    let tag = call.state.tag(&key, &item);
+    let precondition = Precondition::unchanged(key, item, tag);
+    caller.condition = Some(Arc::new(Condition::new(precondition)));
     Ok(caller)
 }
 

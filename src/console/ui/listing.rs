@@ -3,7 +3,7 @@
 use std::iter;
 
 use hearth_service::pagination::{
-    Cursor, CursorVersion, FieldPath, FieldType, FieldValue, Filter, RowOrder, Sort, SortKey,
+    Cursor, FieldPath, FieldType, FieldValue, Filter, RowOrder, Sort, SortKey,
 };
 use maud::{Markup, html};
 use serde_json::Value;
@@ -68,10 +68,9 @@ impl<T: Row> Listing<T> {
         let sort = Some(Sort::parse(call.query.get(SORT)));
         let sort = sort.filter(|sort| sort.check(field_type::<T>).is_ok());
         let cursor = Cursor::read(after);
-        let version = CursorVersion::of(&call.state, cursor.as_ref(), sort.is_some());
-        let order = sort.as_ref().map(|sort| RowOrder::new(sort, version));
+        let order = sort.as_ref().map(RowOrder::new);
         let (start, lower_bound) = match (&order, &cursor) {
-            (Some(order), Some(cursor)) => ("", cursor.lower_bound(order)),
+            (Some(_), Some(cursor)) => ("", cursor.lower_bound()),
             (Some(_), None) => ("", Vec::new()),
             (None, Some(cursor)) => (cursor.key.as_str(), Vec::new()),
             // Old bookmarks hold the raw key instead of a cursor.
@@ -107,8 +106,8 @@ impl<T: Row> Listing<T> {
         call.has_next_page
             .set(call.has_next_page.get() || last.is_some());
         let next = last.map(|(sort_key, row)| match &order {
-            Some(order) => Cursor::after_whole_sort_key(sort_key, order),
-            None => Cursor::after_key(&row.key(), CursorVersion::V1),
+            Some(_) => Cursor::after_whole_sort_key(sort_key),
+            None => Cursor::after_whole_key(&row.key()),
         });
         let next = next.map(|next| {
             call.service()

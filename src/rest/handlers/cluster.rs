@@ -137,8 +137,7 @@ async fn retention(call: &Call) -> Result<Json<ArchiveRetention>> {
 /// Ends the delay of a shorter retention. After a restore or a recovery, it also applies `requestedDays` and
 /// `requestedMessages`. This **deletes the messages, files and audit entries beyond the limits** within seconds.
 /// `deletes` counts them, so read it first, from `GET /cluster/retention` or a dry run. Only administrators can call it.
-/// Unless a retention is delayed, it returns 503 while a member is down, or while the cluster writes a store format
-/// before 5.
+/// Unless a retention is delayed, it returns 503 while a member is down.
 #[endpoint(POST "/hearth/v1/cluster/retention/confirmation", CLUSTERING)]
 async fn confirm_retention(call: &Call) -> Result<Json<ArchiveRetention>> {
     let status = call.service.retention.confirm(&call.caller).await?;
@@ -149,7 +148,7 @@ async fn confirm_retention(call: &Call) -> Result<Json<ArchiveRetention>> {
 ///
 /// After cluster time has jumped forward by more than a day, deletions by age are held for a day, and the health check
 /// `cluster_time` warns. This states that the current time is right, and so **deletes what is beyond its retention**
-/// within seconds. Only administrators can call it. Returns 503 while the cluster writes a store format before 7.
+/// within seconds. Only administrators can call it.
 #[endpoint(POST "/hearth/v1/cluster/time/confirmation", CLUSTERING)]
 async fn confirm_time(call: &Call) -> Result<Json<ConfirmedTime>> {
     let time = call.service.cluster.confirm_time(&call.caller).await?;
@@ -162,8 +161,7 @@ async fn confirm_time(call: &Call) -> Result<Json<ConfirmedTime>> {
 ///
 /// Reads all messages from before store format 5, and **deletes** those with a storage hint and those of rooms without
 /// an archive. One that is undelivered, in a discussion history or less than a day old is deleted once that no longer
-/// holds. A dry run only counts. Only administrators can call it. Returns 503 while the cluster writes a store format
-/// before 5.
+/// holds. A dry run only counts. Only administrators can call it.
 #[endpoint(POST "/hearth/v1/cluster/retention/discard", CLUSTERING)]
 async fn discard_unarchived(call: &Call) -> Result<Json<UnarchivedMessages>> {
     let (archive, extend) = (&call.service.archive, || call.deadline.extend());
@@ -237,7 +235,7 @@ struct DrainOptions {
 ///
 /// With `ifSafe=true`, only one node is in maintenance at a time, and 200 means that you can stop it at once. That
 /// response takes three seconds. Repeat the request after 409 or 503, with `node` and a new idempotency key. Returns
-/// 400 with fewer than three members, and before store format 5.
+/// 400 with fewer than three members.
 ///
 /// # Errors
 /// - `IllegalState`, with the reason in the message.

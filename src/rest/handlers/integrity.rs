@@ -52,7 +52,7 @@ async fn losses(call: &Call) -> Result<Json<Losses>> {
 /// Accept the loss of the records that no node has.
 ///
 /// Every node first tries to read the records again. From then on, reads and backups leave them out; this cannot be
-/// undone. The response lists what this request has accepted. Returns 503 if a node is down, or before store format 5.
+/// undone. The response lists what this request has accepted. Returns 503 if a node is down.
 #[endpoint(POST "/hearth/v1/cluster/losses", CLUSTERING, no_dry_run)]
 async fn accept(call: &Call) -> Result<Json<Losses>> {
     let accepted = call.service.cluster.accept_losses(&call.caller).await?;

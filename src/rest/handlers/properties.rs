@@ -261,7 +261,6 @@ async fn delete_one(
 ///
 /// # Errors
 /// - `NotAllowed`, `Too many properties are stored`: the limit is 10,000.
-/// - `PreconditionFailed`: only during an upgrade from 0.6, if others keep changing the same properties.
 #[endpoint(PATCH "/hearth/v1/properties", SYSTEM, no_version, merge_patch, can_lock_out)]
 async fn patch(call: &Call, Json(PropertiesPatch(values)): Json<PropertiesPatch>) -> Result<Done> {
     // One warning is enough to make the caller look, and proxies limit the size of headers.

@@ -31,8 +31,7 @@ async fn list(call: &Call) -> Result<JsonListing<Silences>> {
 /// ```
 ///
 /// # Errors
-/// - `IllegalArgument`: the check, node, period or comment is invalid, or the cluster does not write store format 5
-///   yet.
+/// - `IllegalArgument`: the check, node, period or comment is invalid.
 /// - `NotAllowed`: there are 100 silences.
 #[endpoint(POST "/hearth/v1/cluster/silences", CLUSTERING)]
 async fn add(call: &Call, Json(body): Json<NewSilence>) -> Result<Created<Json<Silence>>> {

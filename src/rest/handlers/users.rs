@@ -88,7 +88,7 @@ impl PropertyFilter {
     }
 }
 
-/// The user in the path as a versioned item, which depends on the store format.
+/// The user in the path as a versioned item.
 pub(super) struct VersionedUser(Item);
 
 impl Extract for VersionedUser {
@@ -96,12 +96,7 @@ impl Extract for VersionedUser {
 
     fn extract(call: &Call) -> Result<Self> {
         let Path(user) = Path::<LocalUser>::extract(call)?;
-        let state = call.service.local();
-        Ok(Self(Item::account(
-            &state,
-            &user.name,
-            call.service.domain(),
-        )))
+        Ok(Self(Item::account(&user.name, call.service.domain())))
     }
 }
 

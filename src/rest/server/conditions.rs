@@ -83,7 +83,7 @@ impl Conditions {
     /// Attaches the precondition to a write.
     ///
     /// # Errors
-    /// 400 if the path has no tag, and 503 if it has none in the current store format.
+    /// 400 if the path has no tag.
     pub(crate) fn guard(&self, call: &mut Call) -> Result<()> {
         if *self == Self::default() {
             return Ok(());
@@ -93,19 +93,9 @@ impl Conditions {
             let message = "Requests to this path cannot be conditional";
             return Err(ErrorKind::IllegalArgument.with(message, &call.path));
         };
-        let item = item_of(call);
-        if let Some(item) = &item
-            && !item.is_supported_in(&call.service.local())
-        {
-            let message = "If-Match and If-None-Match need store format 5 for this resource: \
-                finish the upgrade, or send the request without them";
-            return Err(ErrorKind::Unavailable
-                .with(message, &call.path)
-                .retry_after(1));
-        }
 
         let mut precondition = Precondition {
-            item,
+            item: item_of(call),
             key: call.service.tag_key(),
             if_match: self.if_match.as_ref().map(TagList::versions),
             if_none_match: self.if_none_match.as_ref().map(TagList::versions),
@@ -130,10 +120,9 @@ impl Conditions {
         };
 
         let state = call.state().await?;
-        let tag = || state.tag(&call.service.tag_key(), &item).unwrap_or(ABSENT);
-        let version = item.is_supported_in(&state).then(tag);
+        let version = state.tag(&call.service.tag_key(), &item).unwrap_or(ABSENT);
         call.read = Some(state);
-        Ok(version)
+        Ok(Some(version))
     }
 
     /// Adds the entity tag to a read's response, or replaces the response with 304.

@@ -22,7 +22,7 @@ use crate::backend::Request;
 use crate::backend::external_keys::NewCredential;
 use crate::dependent_keys::DependentKeys;
 use crate::properties::checks;
-use crate::{AuditText, Caller, Invalid, ServiceError, oidc_settings};
+use crate::{AuditText, Caller, Invalid, ServiceError};
 
 /// The prefix of every key, so that secret scanners can find leaked keys.
 const PREFIX: &str = "hearth_";
@@ -87,7 +87,6 @@ impl ApiKeyManager {
         check_name(name)?;
         check(&permissions)?;
         check_jwt(&jwt)?;
-        oidc_settings::check_format(&self.backend.local())?;
         let mut details = describe(&permissions);
         details.extend([
             format!("issuer = {}", jwt.issuer),
@@ -173,20 +172,11 @@ impl ApiKeyManager {
     pub async fn take_over_key(&self, caller: &Caller, name: &str) -> Result<(), ServiceError> {
         caller.check_unlimited()?;
         let state = self.backend.read_for(caller).await?;
-        let key = state
-            .keys
-            .get(name)
-            .ok_or_else(|| Refusal::KeyNotFound(name.to_owned()))?;
+        if state.keys.get(name).is_none() {
+            return Err(Refusal::KeyNotFound(name.to_owned()).into());
+        }
 
-        // Before format 6, an administrator's edit is a takeover.
-        let take_over = match state.rules().keeps_key_holders() {
-            true => Change::TakeOver(name.to_owned()),
-            false => Change::Update {
-                name: name.to_owned(),
-                permissions: key.permissions.clone(),
-                by: None,
-            },
-        };
+        let take_over = Change::TakeOver(name.to_owned());
         let text = AuditText::new(format!("took over API key {name}"));
         self.backend
             .execute(Request::audited(caller, text, Command::Keys(take_over)))

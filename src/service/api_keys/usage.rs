@@ -20,7 +20,7 @@ pub(crate) type UsedKeys = watch::Sender<BTreeSet<String>>;
 impl ApiKeyManager {
     /// Records that a key is in use, unless that was recorded recently.
     pub fn record_key_use(&self, (name, key): &NamedKey) {
-        if is_due(key) && self.backend.local().rules().records_api_key_use() {
+        if is_due(key) {
             let insert = |names: &mut BTreeSet<String>| names.insert(name.clone());
             self.used_keys.send_if_modified(insert);
         }

@@ -1,6 +1,5 @@
 //! What the stanza of a message says.
 
-use hearth_state::FormatRules;
 use hearth_state::messages::{Archived, Purpose, Reference};
 use hearth_xml::{Element, StanzaText, ns};
 
@@ -35,15 +34,8 @@ const SIGNALS: [&str; 19] = [
 /// A parsed stanza.
 pub(crate) struct Content(pub Element);
 
-/// The purpose with which a message enters a log that has these rules.
-pub fn purpose(stanza: &Element, rules: FormatRules) -> Purpose {
-    match rules.indexes_message_purposes() {
-        true => classify(stanza),
-        false => Purpose::Unknown,
-    }
-}
-
-fn classify(stanza: &Element) -> Purpose {
+/// The purpose with which a message enters the log.
+pub fn purpose(stanza: &Element) -> Purpose {
     let reference = |name, namespace| child_id(stanza, name, namespace).map(Reference::of);
     if retraction(stanza).is_some() {
         Purpose::Other
@@ -106,7 +98,7 @@ impl Content {
     }
 
     pub(crate) fn purpose(&self) -> Purpose {
-        classify(&self.0)
+        purpose(&self.0)
     }
 
     /// The text in every language that the message has.

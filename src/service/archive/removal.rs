@@ -94,7 +94,7 @@ impl ArchiveManager {
     /// it has found.
     ///
     /// # Errors
-    /// The caller is no administrator, the cluster writes an older format, or it is unavailable.
+    /// The caller is no administrator, or the cluster is unavailable.
     pub async fn discard_unarchived(
         &self,
         caller: &Caller,
@@ -103,10 +103,7 @@ impl ArchiveManager {
         if !caller.has_administrator_role() {
             return Err(Refusal::AdministratorsOnly.into());
         }
-        if !self.backend.read().await?.rules().unlists_all_unarchived() {
-            let reason = "Discarding unarchived messages requires store format 5; finish the cluster's upgrade first";
-            return Err(ServiceError::Temporary(reason.to_owned()));
-        }
+
         self.announce(
             caller,
             AuditText::new("discarded the unarchived messages of earlier releases"),
@@ -150,10 +147,7 @@ impl ArchiveManager {
             location: location.clone(),
         };
         let erasures = messages.into_iter().map(erasure).collect();
-        let command = match self.backend.local().rules().has_recording() {
-            true => Messages::Withdraw(erasures),
-            false => Messages::Erase(erasures),
-        };
+        let command = Messages::Withdraw(erasures);
         self.backend
             .execute(Request::privileged(caller, Command::Messages(command)))
             .await

@@ -351,10 +351,6 @@ impl AuthManager {
         old: Verifier,
         password: Secret,
     ) -> Result<(), ServiceError> {
-        // Older nodes do not know the command.
-        if !self.backend.local().rules().upgrades_password_hashes() {
-            return Ok(());
-        }
         let Ok(username) = Localpart::parse(name) else {
             return Ok(());
         };
@@ -387,7 +383,7 @@ impl AuthManager {
             return;
         };
         let is_unchanged = !old.has(ScramHash::Sha256) && old.credential(weak.hash()) == Some(weak);
-        if !is_unchanged || !state.rules().upgrades_password_hashes() {
+        if !is_unchanged {
             return;
         }
 

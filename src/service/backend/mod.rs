@@ -36,7 +36,7 @@ use hearth_cluster::{Cluster, Gauges, MajorityLease, Proposer, Reads};
 use hearth_raft::backup::Backups;
 use hearth_state::TagKey;
 use hearth_state::issuer::Issuer;
-use hearth_state::{Authority, Credential, Refusal, State};
+use hearth_state::{Credential, Refusal, State};
 use hearth_store::{ArchiveIndex, TableReader};
 use uuid::Uuid;
 
@@ -114,24 +114,16 @@ impl Backend {
         checked
     }
 
-    /// The caller's authority, as the format that the cluster writes can state it.
-    pub(crate) fn authority(&self, caller: &Caller) -> Authority {
-        caller.authority.under(self.local().rules())
-    }
-
     fn credential(&self, caller: &Caller) -> Option<Credential> {
         let snapshot = caller.authenticated.as_ref()?;
-        let state = self.local();
-        snapshot
-            .credential(&caller.authority, &state)
-            .filter(|_| state.rules().checks_credentials())
+        snapshot.credential(&caller.authority, &self.local())
     }
 
     /// The caller as the issuer of a webhook or a job.
     pub(crate) fn issuer(&self, caller: &Caller) -> Issuer {
         Issuer {
             name: caller.name.clone(),
-            authority: self.authority(caller),
+            authority: caller.authority.clone(),
         }
     }
 

@@ -43,7 +43,7 @@ pub(crate) fn limits(
     quotas: &[Quota],
 ) -> QuotaLimits {
     let is_admin = |name| is_exempt(state, domain, &name);
-    if !state.rules().enforces_quotas() || account.local_user(domain).is_some_and(is_admin) {
+    if account.local_user(domain).is_some_and(is_admin) {
         return QuotaLimits::default();
     }
     let limited = |quota: &Quota| Some((*quota, limit(state, *quota)?));

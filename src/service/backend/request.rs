@@ -9,12 +9,12 @@ use hearth_base::clock::Timestamp;
 use hearth_state::atomic::Change;
 use hearth_state::audit::{KeyBytes, NewEntry, PersonalDetails};
 use hearth_state::budget::adds_data;
-use hearth_state::jobs::Request as Part;
 use hearth_state::quotas::QuotaLimits;
-use hearth_state::{Authority, Command, Precondition, Proposal, Reply, RequestId};
+use hearth_state::{Authority, Command, Part, Precondition, Proposal, Reply, RequestId};
 use uuid::Uuid;
 
 use super::{Backend, quota_limits};
+use crate::caller::Destination;
 use crate::{AuditText, Caller, Condition, IdempotencyKey, ServiceError};
 
 /// The usual size of the line of an audit entry that names the caller's protocol and address.
@@ -33,8 +33,6 @@ pub(crate) struct Request<'a> {
 enum Origin<'a> {
     /// An administrative change with the caller's authority and without quotas, and its audit entry.
     Administration(&'a Caller, Option<AuditText>),
-    /// The same, with an audit entry that was made earlier.
-    Drafted(&'a Caller, Option<NewEntry>),
     /// The caller's authority, and the quotas of the account that the command is charged to.
     Metered(&'a Caller),
     User(&'a Caller, AuditText),
@@ -47,7 +45,6 @@ impl<'a> Origin<'a> {
     fn caller(&self) -> Option<&'a Caller> {
         match *self {
             Self::Administration(caller, _)
-            | Self::Drafted(caller, _)
             | Self::Metered(caller)
             | Self::User(caller, _)
             | Self::Privileged(caller) => Some(caller),
@@ -92,15 +89,6 @@ impl<'a> Request<'a> {
     /// An atomic change, whose commands have their own audit entries and preconditions.
     pub(crate) fn change(caller: &'a Caller, change: Change) -> Self {
         Self::unaudited(caller, change.into()).with_key(caller.idempotency_key)
-    }
-
-    /// One such command by itself.
-    pub(crate) fn part(caller: &'a Caller, part: Part) -> Self {
-        Self {
-            precondition: part.precondition,
-            ..Self::new(Origin::Drafted(caller, part.audit), part.command)
-        }
-        .with_key(caller.idempotency_key)
     }
 
     /// A change that is not administrative, with quotas and the caller's idempotency key.
@@ -201,7 +189,7 @@ impl Backend {
         change: Change,
     ) -> Result<Option<Transition>, ServiceError> {
         let proposal = self.proposal(Request::change(caller, change));
-        if let Some(dry_run) = &caller.dry_run {
+        if let Destination::DryRun(dry_run) = &caller.destination {
             let before = dry_run.state();
             self.submit(Some(caller), proposal, false).await?;
             return Ok(Some(Transition {
@@ -253,7 +241,7 @@ impl Backend {
         };
 
         let quotas = match request.origin {
-            Origin::Administration(..) | Origin::Drafted(..) => QuotaLimits::default(),
+            Origin::Administration(..) => QuotaLimits::default(),
             _ => quota_limits::limits_for(&self.local(), self.domain(), &request.command),
         };
 
@@ -263,7 +251,6 @@ impl Backend {
                 (Some(caller), Some(self.audit_entry(caller, text)))
             }
             Origin::Administration(caller, None) | Origin::Metered(caller) => (Some(caller), None),
-            Origin::Drafted(caller, entry) => (Some(caller), entry),
             Origin::Privileged(_) | Origin::Node => (None, None),
         };
 
@@ -276,7 +263,7 @@ impl Backend {
             quotas,
             command: request.command,
             precondition: request.precondition,
-            authority: caller.map_or(Authority::Full, |caller| self.authority(caller)),
+            authority: caller.map_or(Authority::Full, |caller| caller.authority.clone()),
             credential: caller.and_then(|caller| self.credential(caller)),
         }
     }
@@ -287,12 +274,11 @@ impl Backend {
         details.extend(["via ", caller.via, " from "]);
         let _ = write!(details, "{}", caller.address); // writing to a string cannot fail
 
-        let rules = self.local().rules();
-        let personal = rules.seals_personal_details().then(|| PersonalDetails {
+        let personal = PersonalDetails {
             // The thread's generator is secure too, and needs no system call.
             seed: KeyBytes(rand::random()),
             spans: text.personal,
-        });
+        };
 
         NewEntry {
             username: caller.name.clone(),
@@ -300,8 +286,8 @@ impl Backend {
             summary: text.summary,
             details: Some(details),
             changes: None,
-            personal,
-            subjects: rules.names_audit_subjects().then_some(text.subjects),
+            personal: Some(personal),
+            subjects: Some(text.subjects),
         }
     }
 }

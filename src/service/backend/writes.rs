@@ -8,13 +8,12 @@ use std::sync::Arc;
 
 use hearth_state::atomic::{self, Change};
 use hearth_state::budget::{Budget, Cost};
-use hearth_state::jobs::Request as Part;
-use hearth_state::{Command, Outcome, Proposal, Refusal, Reply, State, keys, users};
+use hearth_state::{Command, Outcome, Part, Proposal, Refusal, Reply, State, keys, users};
 
 use super::Backend;
 use super::lockout::can_lock_out;
 use crate::backend::Request;
-use crate::caller::Observer;
+use crate::caller::{Destination, Observer};
 use crate::{Caller, ServiceError};
 
 impl Backend {
@@ -23,7 +22,7 @@ impl Backend {
     /// # Errors
     /// [`ServiceError::Unavailable`]
     pub(crate) async fn read_for(&self, caller: &Caller) -> Result<Arc<State>, ServiceError> {
-        if let Some(recorder) = &caller.recorder {
+        if let Destination::Job(recorder) = &caller.destination {
             recorder.note_read();
         }
 
@@ -46,20 +45,23 @@ impl Backend {
     ) -> Result<Outcome, ServiceError> {
         let budget = Budget::ADMINISTRATIVE;
 
-        if let Some(recorder) = &caller.recorder {
-            budget.check(Cost::of(&proposal, &self.local()))?;
-            recorder.record(proposal);
-            return Ok(Ok(Reply::Done));
-        }
-
         let removes_admin = caller.refuses_lockout
+            && !caller.is_recording()
             && can_lock_out(&proposal.command)
             && Box::pin(self.refuse_lockout(caller, &proposal)).await?;
 
-        if let Some(dry_run) = &caller.dry_run {
-            budget.check(Cost::of(&proposal, &dry_run.state()))?;
-            return dry_run.apply(proposal);
-        }
+        let observer = match &caller.destination {
+            Destination::Log(observer) => observer,
+            Destination::DryRun(dry_run) => {
+                budget.check(Cost::of(&proposal, &dry_run.state()))?;
+                return dry_run.apply(proposal);
+            }
+            Destination::Job(recorder) => {
+                budget.check(Cost::of(&proposal, &self.local()))?;
+                recorder.record(proposal);
+                return Ok(Ok(Reply::Done));
+            }
+        };
 
         let needs_cleanup = matches!(
             proposal.command,
@@ -71,9 +73,8 @@ impl Backend {
                 )
         );
 
-        // Only an atomic change is checked for a lockout when it is applied, and yields the states directly around it.
-        let is_wrapped = (removes_admin || caller.observer.is_some())
-            && self.can_wrap(&proposal.command, removes_admin);
+        // Only an atomic change is checked for a lockout when it is applied.
+        let is_wrapped = removes_admin && self.can_wrap(&proposal.command);
         if is_wrapped {
             let part = Part {
                 command: proposal.command,
@@ -82,12 +83,12 @@ impl Backend {
             };
             let change = Change {
                 requests: vec![part],
-                allows_lockout: !caller.refuses_lockout,
+                allows_lockout: false,
             };
             proposal.command = change.into();
         }
 
-        let outcome = match &caller.observer {
+        let outcome = match observer {
             Some(observer) => Box::pin(self.propose_observed(observer, budget, proposal)).await?,
             None => self.proposer.propose_within(budget, proposal).await?,
         };
@@ -103,12 +104,9 @@ impl Backend {
         }))
     }
 
-    fn can_wrap(&self, command: &Command, removes_admin: bool) -> bool {
-        let rules = self.local().rules();
-        match atomic::ends_access(command) {
-            true => removes_admin && rules.guards_last_administrator(),
-            false => atomic::can_contain(command) && rules.has_atomic_changes(),
-        }
+    fn can_wrap(&self, command: &Command) -> bool {
+        atomic::can_contain(command)
+            || atomic::ends_access(command) && self.local().rules().guards_last_administrator()
     }
 
     async fn propose_observed(

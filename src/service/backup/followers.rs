@@ -126,8 +126,7 @@ impl BackupManager {
         statuses(&self.backend, state).await
     }
 
-    /// Records the position of a follower of `cluster`. Before store format 6 it does nothing, and before format 7 it
-    /// leaves out the error.
+    /// Records the position of a follower of `cluster`.
     ///
     /// # Errors
     /// The report is invalid, there are too many followers, or the cluster is unavailable.
@@ -135,7 +134,7 @@ impl BackupManager {
         &self,
         caller: &Caller,
         cluster: Uuid,
-        mut report: FollowerReport,
+        report: FollowerReport,
     ) -> Result<(), ServiceError> {
         validate(&report).map_err(Invalid::Cluster)?;
         let state = self.backend.read_for(caller).await?;
@@ -144,13 +143,6 @@ impl BackupManager {
                 "the position is not in the log of this cluster".to_owned(),
             )
             .into());
-        }
-        if !state.rules().records_backup_followers() {
-            return Ok(());
-        }
-
-        if !state.rules().records_follower_errors() {
-            report.error = None;
         }
 
         // The proposer of an untracked command does not learn of a refusal. Tracking one each second would displace other outcomes.
@@ -164,8 +156,7 @@ impl BackupManager {
     /// # Errors
     /// The cluster is unavailable.
     pub async fn retire_follower(&self, caller: &Caller, id: &str) -> Result<bool, ServiceError> {
-        let state = self.backend.read_for(caller).await?;
-        if !state.rules().records_backup_followers() || id.len() > MAX_ID_CHARS {
+        if id.len() > MAX_ID_CHARS {
             return Ok(false);
         }
 

@@ -143,7 +143,7 @@ impl BackupManager {
     /// Records that a client has stored a complete backup, which only the client can know.
     ///
     /// # Errors
-    /// The cluster is unavailable, or its store format cannot record this.
+    /// The cluster is unavailable.
     pub async fn record_backup(&self, caller: &Caller) -> Result<(), ServiceError> {
         let note = Command::Nodes(Nodes::RecordBackup);
         self.backend

@@ -1,15 +1,24 @@
-//! Dry runs and recorders, which receive a caller's commands in place of the log.
+//! Where a caller's commands go: to the log, or in its place to a dry run or a recorder.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use hearth_base::sync::Mutex;
 use hearth_state::encoding::DecodeError;
-use hearth_state::jobs::Request;
-use hearth_state::{Authority, Command, LogEntry, Outcome, Proposal, State};
+use hearth_state::{Authority, Command, LogEntry, Outcome, Part, Proposal, State};
 
-use super::Caller;
+use super::{Caller, Observer};
 use crate::ServiceError;
+
+/// What receives a caller's commands.
+#[derive(Clone, Debug)]
+pub enum Destination {
+    /// The replicated log. An observer gets the states around each entry.
+    Log(Option<Arc<Observer>>),
+    DryRun(Arc<DryRun>),
+    /// A job, which executes them later.
+    Job(CommandRecorder),
+}
 
 /// A scratch copy of the state for a dry run. Successive commands build on each other.
 #[derive(Debug)]
@@ -38,7 +47,7 @@ impl DryRun {
             return self.apply_entry(proposal, true);
         };
 
-        // Nothing reads the audit log of a draft. Its patches get another form before format 7.
+        // Nothing reads the audit log of a draft, and its commands are encoded only when they are executed.
         let recorded = proposal.clone();
         proposal.audit = None;
         let outcome = self.apply_entry(proposal, false)?;
@@ -80,17 +89,15 @@ pub struct CommandRecorder(Arc<Recording>);
 
 #[derive(Debug, Default)]
 struct Recording {
-    requests: Mutex<Vec<Request>>,
+    requests: Mutex<Vec<Part>>,
     /// The state in which the commands will be executed, if it is known. The caller's reads then return it.
     state: Option<Arc<State>>,
+    /// Set if the job itself is submitted in a dry run.
+    dry_run: Option<Arc<DryRun>>,
     has_read: AtomicBool,
 }
 
 impl CommandRecorder {
-    pub(crate) fn state(&self) -> Option<Arc<State>> {
-        self.0.state.clone()
-    }
-
     pub(crate) fn note_read(&self) {
         self.0.has_read.store(true, Ordering::Relaxed);
     }
@@ -100,7 +107,7 @@ impl CommandRecorder {
     /// The commands for accounts do not count. The state machine checks them itself, and recording them again would
     /// hash their passwords again.
     pub fn depends_on_state(&self) -> bool {
-        let is_for_account = |request: &Request| matches!(request.command, Command::Users(_));
+        let is_for_account = |request: &Part| matches!(request.command, Command::Users(_));
         self.0.has_read.load(Ordering::Relaxed)
             && !self.0.requests.lock().iter().any(is_for_account)
     }
@@ -112,7 +119,7 @@ impl CommandRecorder {
             precondition,
             ..
         } = proposal;
-        let request = Request {
+        let request = Part {
             command,
             audit,
             precondition,
@@ -122,7 +129,7 @@ impl CommandRecorder {
     }
 
     /// Takes all recorded commands, in order.
-    pub fn take(&self) -> Vec<Request> {
+    pub fn take(&self) -> Vec<Part> {
         let mut recorded = self.0.requests.lock();
         std::mem::take(&mut recorded)
     }
@@ -139,12 +146,13 @@ impl Caller {
     pub(crate) fn recording_in(&self, state: Option<Arc<State>>) -> (Self, CommandRecorder) {
         let recorder = CommandRecorder(Arc::new(Recording {
             state,
+            dry_run: self.dry_run().cloned(),
             ..Recording::default()
         }));
         let caller = Self {
             idempotency_key: None,
             condition: None,
-            recorder: Some(recorder.clone()),
+            destination: Destination::Job(recorder.clone()),
             ..self.clone()
         };
         (caller, recorder)
@@ -153,8 +161,10 @@ impl Caller {
     /// This caller in dry-run mode.
     #[must_use]
     pub fn into_dry_run(self, state: &State) -> Self {
-        let dry_run = Some(Arc::new(DryRun::new(state)));
-        Self { dry_run, ..self }
+        Self {
+            destination: Destination::DryRun(Arc::new(DryRun::new(state))),
+            ..self
+        }
     }
 
     /// This caller in a dry run that checks no permissions.
@@ -165,8 +175,6 @@ impl Caller {
             condition: None,
             authority: Authority::Full,
             authenticated: None,
-            recorder: None,
-            observer: None,
             refuses_lockout: false,
             ..self.clone()
         }
@@ -181,33 +189,49 @@ impl Caller {
             ..DryRun::new(state)
         };
         Self {
-            dry_run: Some(Arc::new(draft)),
+            destination: Destination::DryRun(Arc::new(draft)),
             ..self.previewing(state)
         }
     }
 
+    fn draft(&self) -> Option<&CommandRecorder> {
+        self.dry_run()?.draft.as_ref()
+    }
+
     pub(crate) fn is_drafting(&self) -> bool {
-        self.dry_run
-            .as_ref()
-            .is_some_and(|dry_run| dry_run.draft.is_some())
+        self.draft().is_some()
     }
 
     /// The commands that were drafted since the last call.
-    pub(crate) fn take_drafted(&self) -> Vec<Request> {
-        let draft = self
-            .dry_run
-            .as_ref()
-            .and_then(|dry_run| dry_run.draft.as_ref());
-        draft.map(CommandRecorder::take).unwrap_or_default()
+    pub(crate) fn take_drafted(&self) -> Vec<Part> {
+        self.draft().map(CommandRecorder::take).unwrap_or_default()
     }
 
     /// The state that this caller reads in place of the cluster's: that of a job's line, or of a dry run.
     pub(crate) fn scratch_state(&self) -> Option<Arc<State>> {
-        let of_line = self.recorder.as_ref().and_then(CommandRecorder::state);
-        of_line.or_else(|| Some(self.dry_run.as_ref()?.state()))
+        if let Destination::Job(recorder) = &self.destination
+            && let Some(state) = &recorder.0.state
+        {
+            return Some(Arc::clone(state));
+        }
+        self.dry_run().map(|dry_run| dry_run.state())
     }
 
+    fn dry_run(&self) -> Option<&Arc<DryRun>> {
+        match &self.destination {
+            Destination::Log(_) => None,
+            Destination::DryRun(dry_run) => Some(dry_run),
+            Destination::Job(recorder) => recorder.0.dry_run.as_ref(),
+        }
+    }
+
+    /// Whether this is a dry run, or the line of a job that is submitted in one.
     pub fn is_dry_run(&self) -> bool {
-        self.dry_run.is_some()
+        self.dry_run().is_some()
+    }
+
+    /// Whether the commands are recorded for a job.
+    pub fn is_recording(&self) -> bool {
+        matches!(self.destination, Destination::Job(_))
     }
 }

@@ -6,12 +6,9 @@ use hearth_actors::Transition;
 use hearth_base::sync::Mutex;
 use hearth_state::State;
 
-use super::Caller;
+use super::{Caller, Destination};
 
 /// The state before a caller's first write and after its last one.
-///
-/// For groups, rooms and whatever else an atomic change can hold, these are the states directly around the log entry. For
-/// other commands, and before format 7, they can also differ by what others have written during the request.
 #[derive(Debug)]
 pub struct Observer {
     /// The state in which the request has begun.
@@ -38,17 +35,17 @@ impl Observer {
 }
 
 impl Caller {
-    /// This caller with an observer of its writes, for a request that has begun in `state`.
+    /// This caller with an observer of its writes to the log, for a request that has begun in `state`.
     #[must_use]
-    pub fn observed(self, state: &Arc<State>) -> (Self, Arc<Observer>) {
+    pub fn observed(mut self, state: &Arc<State>) -> (Self, Arc<Observer>) {
         let observer = Arc::new(Observer {
             initial: Arc::clone(state),
             seen: Mutex::default(),
         });
-        let caller = Self {
-            observer: Some(Arc::clone(&observer)),
-            ..self
-        };
-        (caller, observer)
+
+        if let Destination::Log(watching) = &mut self.destination {
+            *watching = Some(Arc::clone(&observer));
+        }
+        (self, observer)
     }
 }

@@ -94,8 +94,7 @@ impl CertificateManager {
     /// have defects. If it is installed already, nothing is written.
     ///
     /// # Errors
-    /// The caller is not an administrator, the certificate is unusable, or the cluster is unavailable
-    /// or writes an older format.
+    /// The caller is not an administrator, the certificate is unusable, or the cluster is unavailable.
     pub async fn set(&self, caller: &Caller, pem: Pem, force: bool) -> Result<(), ServiceError> {
         check_administrator(caller)?;
         let state = self.backend.read_for(caller).await?;

@@ -62,12 +62,10 @@ impl ClusterManager {
     /// Accepts the loss of the records that no node has, and returns them.
     ///
     /// # Errors
-    /// A node does not answer, or the cluster writes an older store format.
+    /// A node does not answer, or the cluster is unavailable.
     pub async fn accept_losses(&self, caller: &Caller) -> Result<Vec<Damage>, ServiceError> {
-        if !self.backend.read().await?.rules().records_losses() {
-            let reason = "A loss cannot be accepted until the cluster writes store format 5; finish the upgrade";
-            return Err(ServiceError::Temporary(reason.to_owned()));
-        }
+        // Losses that were accepted through another node must not be found again.
+        self.backend.read().await?;
 
         let lost = self.backend.cluster.find_losses().await?;
         for loss in Vec::from_iter(lost.iter().filter_map(Damage::as_loss)) {
@@ -128,7 +126,7 @@ impl ClusterManager {
         // `hearth recover` runs on a stopped node, so it leaves the losses that it accepts in a file.
         let node = cluster.group().node().clone();
         let (losses, node) = blocking(move || Ok((node.unrecorded_losses()?, node))).await?;
-        if !losses.is_empty() && state.rules().records_losses() {
+        if !losses.is_empty() {
             for loss in losses {
                 let caller = Caller::new("hearth recover", ClientAddress::LOCALHOST, "recovery");
                 self.accept(&caller, loss).await?;

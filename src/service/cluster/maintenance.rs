@@ -135,15 +135,9 @@ impl ClusterManager {
         let member = self.member(node)?;
         let mut overview = self.overview(false).await;
 
-        let mut warnings = Vec::new();
-        let command = if self.backend.local().rules().records_maintenance() {
-            self.begin_command(&member, deadline, false)
-        } else {
-            let warning = "maintenance is not recorded before store format 5, so the node's absence will be reported as a failure";
-            warnings.push(warning.to_owned());
-            Command::Audit(Audit::WriteEntry)
-        };
-        warnings.extend(self.set_and_record(caller, &member, true, command).await?);
+        let command = self.begin_command(&member, deadline, false);
+        let mut warnings =
+            Vec::from_iter(self.set_and_record(caller, &member, true, command).await?);
 
         // Others may have been drained at the same time.
         for other in &mut overview.members {
@@ -166,9 +160,8 @@ impl ClusterManager {
         node: Option<NodeId>,
         deadline: Deadline,
     ) -> Result<Turn, ServiceError> {
-        if !self.backend.read().await?.rules().records_maintenance() {
-            return Err(invalid(restart::TURNS_UNSUPPORTED.to_owned()));
-        }
+        // This node must know of every turn that has begun or ended.
+        self.backend.read().await?;
 
         let member = self.member(node)?;
         let overview = self.overview(false).await;

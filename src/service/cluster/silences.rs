@@ -4,7 +4,7 @@ use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health::{Check, Subject};
 use hearth_state::nodes::Command as Nodes;
 use hearth_state::silences::{Matcher, NewSilence, Silence};
-use hearth_state::{Command, FormatRules, Refusal, Reply, State};
+use hearth_state::{Command, Refusal, Reply, State};
 
 use super::maintenance::{invalid, parse_period};
 use super::{ClusterManager, NodeId};
@@ -82,7 +82,7 @@ impl ClusterManager {
     /// Adds a silence, which replaces one for the same check and node.
     ///
     /// # Errors
-    /// The request is invalid, there are too many silences, or the cluster is unavailable or writes an older format.
+    /// The request is invalid, there are too many silences, or the cluster is unavailable.
     pub async fn add_silence(
         &self,
         caller: &Caller,
@@ -91,12 +91,9 @@ impl ClusterManager {
         request.validate().map_err(invalid)?;
         let period = request.period.unwrap_or(DEFAULT_PERIOD);
         let seconds = parse_period("the period", period)?;
-        if !self.backend.read_for(caller).await?.rules().has_silences() {
-            return Err(invalid(format!(
-                "silences need store format {}, which is written once all nodes run a release that supports it",
-                FormatRules::first_format(FormatRules::has_silences)
-            )));
-        }
+
+        // The node may just have joined.
+        self.backend.read_for(caller).await?;
         let find_member = |name| self.member(Some(self.find_node(name)?));
         let member = request.node.map(find_member).transpose()?;
         let new = NewSilence {
@@ -133,9 +130,6 @@ impl ClusterManager {
     /// The cluster is unavailable.
     pub async fn end_silence(&self, caller: &Caller, id: u64) -> Result<bool, ServiceError> {
         let state = self.backend.read_for(caller).await?;
-        if !state.rules().has_silences() {
-            return Ok(false);
-        }
         let silences = self.silences(&state);
         // An unknown id is proposed too, so that a retry gets the outcome of its first attempt.
         let text = AuditText::new(match silences.iter().find(|one| one.silence.id == id) {

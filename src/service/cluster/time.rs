@@ -27,14 +27,8 @@ impl ClusterManager {
     /// Vouches for the current cluster time, which ends a hold on deletions. Returns that time.
     ///
     /// # Errors
-    /// The caller is no administrator, the cluster writes an older format, or it is unavailable.
+    /// The caller is no administrator, or the cluster is unavailable.
     pub async fn confirm_time(&self, caller: &Caller) -> Result<Timestamp, ServiceError> {
-        if !self.backend.read().await?.rules().records_time() {
-            let reason =
-                "Confirming the time requires store format 7; finish the cluster's upgrade first";
-            return Err(ServiceError::Temporary(reason.to_owned()));
-        }
-
         let now = Timestamp::now();
         let text = AuditText::new(format!("confirmed the cluster time {}", now.to_stamp()));
         let command = Command::Nodes(Nodes::ConfirmTime);

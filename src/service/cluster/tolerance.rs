@@ -39,21 +39,19 @@ impl ClusterManager {
     /// # Errors
     /// The cluster is unavailable.
     pub async fn accept_tolerance(&self, caller: &Caller) -> Result<Tolerance, ServiceError> {
-        let state = self.backend.read().await?;
+        // The tolerance must be that of the latest membership and zones.
+        self.backend.read().await?;
         let tolerance = current(&self.backend);
 
-        // Before that format nothing is expected, so there is nothing to accept.
-        if state.rules().records_tolerance() {
-            let cluster = self.backend.cluster.group().cluster();
-            let command = Command::Nodes(Nodes::ExpectTolerance(ExpectedTolerance {
-                cluster,
-                tolerance,
-            }));
-            let text = AuditText::new(format!("accepted that the cluster tolerates {tolerance}"));
-            self.backend
-                .execute(Request::audited(caller, text, command))
-                .await?;
-        }
+        let cluster = self.backend.cluster.group().cluster();
+        let command = Command::Nodes(Nodes::ExpectTolerance(ExpectedTolerance {
+            cluster,
+            tolerance,
+        }));
+        let text = AuditText::new(format!("accepted that the cluster tolerates {tolerance}"));
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await?;
         Ok(tolerance)
     }
 }

@@ -26,15 +26,14 @@ impl FederationManager {
         })
     }
 
-    /// Records whether this node is a gateway, unless the state already says so. During an upgrade that
-    /// has to wait for format 3.
+    /// Records whether this node is a gateway, unless the state already says so.
     ///
     /// # Errors
     /// The cluster is unavailable.
     pub async fn announce(&self, gateway: Option<Gateway>) -> Result<(), ServiceError> {
         let state = self.backend.local();
         let node = self.backend.node;
-        if !state.rules().has_federation() || state.federation.gateway(node) == gateway.as_ref() {
+        if state.federation.gateway(node) == gateway.as_ref() {
             return Ok(());
         }
 
@@ -82,13 +81,11 @@ impl FederationManager {
         Ok(())
     }
 
-    /// Queues the error stanzas for refused messages of a peer. Returns false if the queue has no room for them, or during an
-    /// upgrade to format 4.
+    /// Queues the error stanzas for refused messages of a peer. Returns false if the queue has no room for them.
     pub async fn bounce(&self, link: &LinkId, errors: Vec<Arc<str>>) -> bool {
         let command = Command::Federation(Change::Bounce((link.clone(), errors)));
         let request = Request::as_node(command).until_applied();
-        let is_supported = self.backend.local().rules().queues_bounces();
-        is_supported && self.backend.execute(request).await.is_ok()
+        self.backend.execute(request).await.is_ok()
     }
 
     /// Records the state of a link, if it has changed.

@@ -48,11 +48,6 @@ impl Feed {
         after: Option<Position>,
     ) -> Result<MessageReader, FollowError> {
         let state = self.backend.read().await?;
-        if !state.rules().has_message_feed() {
-            let reason =
-                "The message feed requires store format 3; finish the cluster's upgrade first";
-            return Err(ServiceError::Temporary(reason.to_owned()).into());
-        }
         let archived = state.messages.archived();
         let now = self.message_position(archived.end - 1);
         let after = after.unwrap_or(now);

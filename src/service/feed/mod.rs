@@ -146,14 +146,10 @@ impl Feed {
     /// Starts reading the changes after a position, or from now on if there is none.
     ///
     /// # Errors
-    /// See [`FollowError`]. [`ServiceError::Temporary`] while the cluster's store format has no feed.
+    /// See [`FollowError`].
     pub async fn follow(self: &Arc<Self>, after: Option<Position>) -> Result<Reader, FollowError> {
         // A linearizable read brings this node up to any position that another node has issued.
         let state = self.backend.read().await?;
-        if !state.rules().has_change_feed() {
-            let reason = "There is no feed until all nodes run the new release";
-            return Err(ServiceError::Temporary(reason.to_owned()).into());
-        }
         let now = self.position(state.index);
         let position = after.unwrap_or(now);
         let lost = || FollowError::PositionExpired(self.too_old(&state));

@@ -234,10 +234,7 @@ impl FileManager {
             }
             None => text(owner.name().to_owned()),
         };
-        let remove = Command::Files(match state.rules().journals_deletions() {
-            true => Change::Delete(number),
-            false => Change::Remove(vec![number]),
-        });
+        let remove = Command::Files(Change::Delete(number));
         match self
             .backend
             .execute_with_reply(Request::audited(caller, text, remove))

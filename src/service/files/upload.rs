@@ -99,10 +99,6 @@ impl FileManager {
     ) -> Result<String, UploadError<E>> {
         let (state, domain) = (self.backend.read().await?, self.backend.domain());
         let base = self.base_url(&state).ok_or(UploadError::Disabled)?;
-        if !state.rules().uploads_through_api() {
-            let reason = "Uploading through the API requires store format 4; finish the cluster's upgrade first";
-            return Err(ServiceError::Temporary(reason.to_owned()).into());
-        }
         let owner = owner
             .local_user(domain)
             .map_or_else(|| Owner::Domain(domain.clone()), Owner::User);

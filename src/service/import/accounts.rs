@@ -19,7 +19,6 @@ use super::holders::{REASSIGNED, skipped};
 use super::line::{self, Account, Document, Roster};
 use super::{ImportOutcome, ImportResult, ImportRun, Outcomes, ServiceError, check};
 use crate::profiles::{BOOKMARK_LIST, vcard4};
-use crate::pubsub::is_pubsub_available;
 use crate::users::check_not_reserved;
 
 /// The username and display name of the account created when a cluster first starts.
@@ -137,12 +136,6 @@ impl ImportRun<'_> {
             let item = items.get(&username);
             let old = self.state.vcards.get(&username);
             let name = username.to_string();
-            if !is_pubsub_available(&self.state) {
-                let outcome = self.planned_outcome(old.map(|old| **old == *vcard));
-                let vcard = vcard.into();
-                let set = Command::Vcards(Vcard::Set { username, vcard });
-                return Ok((name, outcome, set));
-            }
 
             let has_avatar = self.state.pubsub.avatar(&username).is_some();
             let profiles = &self.importer.profiles;
@@ -171,7 +164,7 @@ impl ImportRun<'_> {
             let old = self.state.private.get(&username, &key);
             let name = format!("{username}: {key}");
 
-            if key == BOOKMARK_LIST && is_pubsub_available(&self.state) {
+            if key == BOOKMARK_LIST {
                 let profiles = &self.importer.profiles;
                 let split = profiles.split_bookmarks(&self.state, &username, &element);
                 let outcome = self.planned_outcome(is_same_split(old, &split.element));

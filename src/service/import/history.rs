@@ -334,8 +334,7 @@ impl ImportHistory {
         is_dry_run: bool,
     ) -> Precedents {
         let receipt = state.audit.receipt();
-        let log_predates_receipt =
-            receipt.starts_after() > 0 || !state.rules().stores_import_receipts();
+        let log_predates_receipt = receipt.starts_after() > 0;
         let has_expired_entries = state.audit.first() > 1;
         let mut found = Precedents {
             are_unknown: receipt.is_incomplete() || (log_predates_receipt && has_expired_entries),
@@ -349,7 +348,7 @@ impl ImportHistory {
         };
 
         // Stored messages of this dump prove that a run has got past the lines that are sent before them.
-        let has_messages = state.messages.resume_position(&import.id, state.rules()) > 0;
+        let has_messages = state.messages.resume_position(&import.id) > 0;
         let is_kind_complete = has_messages && all_precede_messages(earlier, kind);
 
         for run in earlier {
@@ -436,7 +435,7 @@ impl ImportHistory {
 
 impl Run {
     fn has_receipt(&self, state: &State) -> bool {
-        state.rules().stores_import_receipts() && self.entry > state.audit.receipt().starts_after()
+        self.entry > state.audit.receipt().starts_after()
     }
 }
 

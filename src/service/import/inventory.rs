@@ -24,7 +24,6 @@ use super::properties::{entries, is_permission_list};
 use super::{Importer, check, privacy};
 use crate::communication_rules::{action_name, party_name};
 use crate::profiles::BOOKMARK_LIST;
-use crate::pubsub::is_pubsub_available;
 use crate::shared_bookmarks::parse_room;
 
 pub(super) struct Inventory<'a> {
@@ -241,7 +240,7 @@ impl<'a> Inventory<'a> {
         let profiles = &self.importer.profiles;
 
         // Room bookmarks are stored as items of a PEP node.
-        let is_present = if key == BOOKMARK_LIST && is_pubsub_available(state) {
+        let is_present = if key == BOOKMARK_LIST {
             let split = profiles.split_bookmarks(state, &user, &element).element;
             let has_rest = split.rest.is_none() || state.private.get(&user, &key).is_some();
             has_rest && split.revision.changes.is_empty()

@@ -81,7 +81,7 @@ impl ImportRun<'_> {
     /// command, in a form that belongs in no archive.
     fn withhold(&self, batch: &mut MessageImportBatch) -> HashMap<u64, (String, ImportOutcome)> {
         let archive = &self.state.messages;
-        let known = archive.resume_position(&self.import.id, self.state.rules());
+        let known = archive.resume_position(&self.import.id);
         let mut withheld = HashMap::new();
         for (position, restored) in
             (batch.offset..self.import.message_offset).zip(&mut batch.messages)
@@ -165,8 +165,7 @@ impl ImportRun<'_> {
     /// Determines what an import would add, and whether the archive still has what earlier runs
     /// stored.
     async fn compare_messages(&self, batch: MessageImportBatch) -> Result<Outcomes, ServiceError> {
-        let rules = self.state.rules();
-        let known = self.state.messages.resume_position(&self.import.id, rules);
+        let known = self.state.messages.resume_position(&self.import.id);
         let cutoff = self.importer.archive.cutoff(Timestamp::now());
 
         let mut outcomes = Vec::new();

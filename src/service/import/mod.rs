@@ -239,9 +239,7 @@ impl Importer {
         };
 
         // Messages have a receipt of their own, and are too many to copy.
-        let has_receipt = run.state.rules().stores_import_receipts()
-            && !caller.is_dry_run()
-            && !matches!(first, Line::Message(_));
+        let has_receipt = !caller.is_dry_run() && !matches!(first, Line::Message(_));
 
         // The receipt also records what is skipped, so it needs the lines as they were sent.
         let sent = has_receipt.then(|| lines.clone());
@@ -297,7 +295,7 @@ impl Importer {
         // them too.
         let resume_at = match caller.is_dry_run() || !state.messages.skipped.is_empty() {
             true => 0,
-            false => state.messages.resume_position(&import.id, state.rules()),
+            false => state.messages.resume_position(&import.id),
         };
         Ok(ImportResult {
             messages: resume_at,

@@ -8,12 +8,9 @@ use hearth_state::blocks::{self, Lists};
 use hearth_xml::Element;
 
 use super::line::Blocks;
-use super::{ImportOutcome, ImportRun, Outcomes, Plan, ServiceError, check};
+use super::{ImportRun, Outcomes, Plan, ServiceError, check};
 use crate::Invalid;
-use crate::privacy::{has_privacy_lists, xml};
-
-const NEEDS_FORMAT: &str = "only the blocked addresses were imported, because privacy lists need \
-    store format 3; upgrade all nodes, then import again with --replace";
+use crate::privacy::xml;
 
 impl ImportRun<'_> {
     pub(super) async fn blocks(
@@ -37,20 +34,13 @@ impl ImportRun<'_> {
             .cloned()
             .unwrap_or_default();
 
-        let imports_all_lists = line.lists.is_some() && has_privacy_lists(&self.state);
+        let imports_all_lists = line.lists.is_some();
         let is_same = match imports_all_lists && !new.is_only_blocklist() {
             true => old.merged(&new) == *old,
             false => new.blocked().is_subset(&old.blocked()),
         };
         let outcome = self.planned_outcome((is_same || !old.is_empty()).then_some(is_same));
         let is_written = outcome.needs_write();
-
-        // If the store format has no privacy lists, the blocked addresses are still written, but the
-        // line counts as refused.
-        let outcome = match imports_all_lists || new.is_only_blocklist() {
-            true => outcome,
-            false => ImportOutcome::Refused(NEEDS_FORMAT.into()),
-        };
 
         let name = username.to_string();
         let command = match imports_all_lists {

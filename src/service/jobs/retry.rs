@@ -29,8 +29,6 @@ impl UploadDigest {
 /// A step of an upload that is remembered.
 #[derive(Clone, Copy)]
 pub(super) enum Step {
-    /// The job's later steps are remembered. Earlier releases did not record any.
-    Opened,
     /// The job has this many lines.
     Added(u64),
     Started,
@@ -45,7 +43,6 @@ impl Step {
         digest: UploadDigest,
     ) -> Option<IdempotencyKey> {
         let name = match self {
-            Self::Opened => format!("job {job} opened"),
             Self::Added(lines) => format!("job {job} added {lines}"),
             Self::Started => format!("job {job} started"),
         };
@@ -66,11 +63,8 @@ pub(super) fn recall(state: &State, key: Option<IdempotencyKey>) -> Option<Outco
 
 /// Whether a job was discarded before it started, so that a retry must upload it again.
 pub(super) fn was_discarded(state: &State, caller: &Caller, job: u64) -> bool {
-    let key = |step: Step| step.key(caller, job, UploadDigest::default());
-    // A job can also expire before it is opened, if its first attempt has timed out.
-    let has_steps = state.rules().records_job_steps() || recall(state, key(Step::Opened)).is_some();
     // The start of a job that had expired is remembered too, as a refusal.
-    let has_started =
-        key(Step::Started).is_some_and(|key| state.requests.has_succeeded(RequestId(key.id)));
-    state.jobs.get(job).is_none() && has_steps && !has_started
+    let start = Step::Started.key(caller, job, UploadDigest::default());
+    let has_started = start.is_some_and(|key| state.requests.has_succeeded(RequestId(key.id)));
+    state.jobs.get(job).is_none() && !has_started
 }

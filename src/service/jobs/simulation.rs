@@ -4,8 +4,8 @@
 //! The simulation finds the lines that will be refused, and the state that each line will see.
 
 use hearth_base::clock::Timestamp;
-use hearth_state::jobs::{Line, Request};
-use hearth_state::{Proposal, Refusal, encoding};
+use hearth_state::jobs::Line;
+use hearth_state::{Part, Proposal, Refusal, encoding};
 
 use super::JobManager;
 use crate::Backend;
@@ -60,7 +60,7 @@ impl<'s> Simulation<'s> {
     ///
     /// # Errors
     /// [`Refusal::AdminLockout`]. It ends the upload, because nobody could confirm it while the job runs.
-    pub async fn apply(&self, requests: &[Request]) -> Result<Option<Refusal>, ServiceError> {
+    pub async fn apply(&self, requests: &[Part]) -> Result<Option<Refusal>, ServiceError> {
         // Nothing below waits, and a long upload must not monopolize its thread.
         tokio::task::coop::consume_budget().await;
         for request in requests.iter().cloned() {
@@ -72,7 +72,7 @@ impl<'s> Simulation<'s> {
                 audit: None,
                 command: request.command,
                 precondition: request.precondition,
-                authority: self.backend.authority(&self.caller),
+                authority: self.caller.authority.clone(),
                 quotas: Default::default(),
                 credential: None,
             };

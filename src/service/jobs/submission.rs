@@ -88,7 +88,7 @@ impl<'s> JobUpload<'s> {
         }
         let begun = state.jobs.get(job);
         let known = begun.map_or(0, |job| job.total);
-        let intake = Self {
+        Ok(Self {
             manager,
             caller,
             job,
@@ -101,16 +101,7 @@ impl<'s> JobUpload<'s> {
             pacer: Pacer::default(),
             digest: UploadDigest::default(),
             is_started: begun.is_none_or(|job| job.phase != Phase::Uploading),
-        };
-        if caller.idempotency_key.is_some() && !intake.is_started && known == 0 {
-            let nothing = NewChunks {
-                job,
-                offset: 0,
-                chunks: Vec::new(),
-            };
-            intake.commit(Step::Opened, Change::Add(nothing)).await?;
-        }
-        Ok(intake)
+        })
     }
 
     async fn commit(&self, step: Step, change: Change) -> Result<(), ServiceError> {
@@ -194,10 +185,7 @@ impl<'s> JobUpload<'s> {
     async fn send_expected(&mut self) -> Result<(), ServiceError> {
         let (job, errors) = (self.job, std::mem::take(&mut self.expected));
         let state = self.manager.backend.local_for(self.caller);
-        if errors.is_empty()
-            || !state.rules().has_expected_job_errors()
-            || !state.jobs.accepts_expected_errors(job)
-        {
+        if errors.is_empty() || !state.jobs.accepts_expected_errors(job) {
             return Ok(());
         }
         let expect = Command::Jobs(Change::SetExpectedErrors(ExpectedErrors { job, errors }));

@@ -367,7 +367,7 @@ impl LdapManager {
             return Ok(());
         };
         let verified = user.entry.as_ref().and_then(|entry| entry.verified);
-        if verified.is_none_or(|at| at == REFUSED) || !state.rules().forgets_refused_passwords() {
+        if verified.is_none_or(|at| at == REFUSED) {
             return Ok(());
         }
 
@@ -435,8 +435,7 @@ impl LdapManager {
         let is_changed =
             !is_cached && entry.verified.is_some() && entry.password_changed.is_empty();
         let verified = VerifiedPassword {
-            outdated: (is_changed && state.rules().revokes_after_ldap_password_change())
-                .then(|| user.verifier.clone()),
+            outdated: is_changed.then(|| user.verifier.clone()),
             username: name.clone(),
             password_changed: entry.password_changed.clone(),
             verifier,

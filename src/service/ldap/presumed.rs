@@ -37,16 +37,12 @@ impl SyncRun<'_> {
 
     /// Applies the restrictions of groups to their new members first, because the sync can be held or fail halfway.
     pub(super) async fn presume_joined(&self, changes: &[SyncedGroup]) -> Result<(), ServiceError> {
-        let (rules, rooms, format) = (
-            &self.state.communication_rules,
-            &self.state.rooms,
-            self.state.rules(),
-        );
+        let (rules, rooms) = (&self.state.communication_rules, &self.state.rooms);
 
         for change in changes {
             let group = PresumedGroup::Named(Arc::clone(&change.name));
-            let is_denied = format.presumes_memberships() && rules.restricts(&group);
-            let is_banned = format.keeps_restrictions_of_lost_groups() && rooms.restricts(&group);
+            let is_denied = rules.restricts(&group);
+            let is_banned = rooms.restricts(&group);
 
             let mut users = change.joined.clone();
             users.retain(|user| {

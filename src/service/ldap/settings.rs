@@ -81,8 +81,6 @@ pub(crate) struct Settings {
     pub username: String,
     /// The attributes that can identify an entry, in order of preference.
     pub id_attributes: Vec<String>,
-    /// Whether the cluster's format can store ids and password fingerprints.
-    pub stores_ids: bool,
     /// The suffix that usernames have in the directory but not in Hearth.
     pub suffix: String,
     pub name: Template,
@@ -124,11 +122,6 @@ impl Settings {
         let Some(hosts) = properties::LDAP_HOST.get(state) else {
             return Ok(None);
         };
-        if !state.rules().has_ldap() {
-            let message =
-                "some nodes run a release without LDAP support; hearth cluster status names them";
-            return Err(invalid_setting(message));
-        }
         let username = field(state, &properties::LDAP_USERNAME);
         let base = properties::LDAP_BASE_DN.get(state).ok_or_else(|| {
             invalid_setting("ldap.baseDN is missing: set it to the DN that contains the users, such as ou=People,dc=example,dc=org")
@@ -153,15 +146,13 @@ impl Settings {
         let is_subtree = properties::LDAP_SUBTREE.get(state);
         let page_size = u32::try_from(properties::LDAP_PAGE_SIZE.get(state)).ok();
         let vcard = properties::LDAP_VCARD.get(state).map(strip_cdata);
-        let stores_ids = state.rules().stores_ldap_ids();
-        let ids = properties::LDAP_ID.get(state).filter(|_| stores_ids);
+        let ids = properties::LDAP_ID.get(state);
         let ids = ids.unwrap_or_default().split(',').map(str::trim);
         Ok(Some(Self {
             id_attributes: ids
                 .filter(|name| !name.is_empty())
                 .map(str::to_owned)
                 .collect(),
-            stores_ids,
             servers: servers(state, hosts)?,
             bases: std::iter::once(base)
                 .chain(alternate)

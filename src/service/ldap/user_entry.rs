@@ -105,7 +105,7 @@ pub(crate) fn read(
             has_vcard: vcard.is_some(),
             id: id_of(settings, entry),
             password_fingerprint: password_fingerprint(entry)
-                .filter(|_| settings.stores_ids && password_changed.is_none()),
+                .filter(|_| password_changed.is_none()),
             ..Entry::default()
         },
         vcard: None,

@@ -1,8 +1,8 @@
 //! Exempts a network from the shared counters for a credential that it has recently logged in with, so that a failing
 //! client does not lock out a working one. Only its own wrong guesses at that credential then count.
 //!
-//! A login counts on this node at once, and a worker then replicates it. Before format 7, and while there is no quorum,
-//! it stays in this node's memory.
+//! A login counts on this node at once, and a worker then replicates it. While there is no quorum, it stays in
+//! this node's memory.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -101,9 +101,8 @@ impl Exemptions {
             return Standing::Exempt;
         }
 
-        let may_be_working = used == Some(UsedCredential::Former)
-            || !state.rules().records_known_networks()
-            || state.known_networks.is_incomplete(now);
+        let may_be_working =
+            used == Some(UsedCredential::Former) || state.known_networks.is_incomplete(now);
         match may_be_working && request.api_credentials.is_some() {
             true => Standing::Undecided,
             false => Standing::Unknown,
@@ -136,7 +135,7 @@ impl Exemptions {
             *own = empty();
         }
 
-        if own.networks.record(principal, network, now) && state.rules().records_known_networks() {
+        if own.networks.record(principal, network, now) {
             self.noted.notify_one();
         }
     }
@@ -155,16 +154,14 @@ impl Exemptions {
         let now = Timestamp::now();
 
         let mut logins = Vec::new();
-        let can_record = state.rules().records_known_networks();
         unrecorded.retain(|principal, own| {
             // A later batch will look at the rest.
             if logins.len() == MAX_BATCH {
                 return true;
             }
 
-            let is_valid = Version::of(&state, principal) == Some(own.version);
-            if !is_valid || !can_record {
-                return is_valid;
+            if Version::of(&state, principal) != Some(own.version) {
+                return false;
             }
 
             let recorded = state.known_networks.of(principal);

@@ -274,8 +274,7 @@ impl ManifestManager {
         let mut changes = report::changes(states, own);
 
         // Others can have written between the entries.
-        if actual.is_some() && !(prepared.parts == 1 && states.before.rules().has_atomic_changes())
-        {
+        if actual.is_some() && prepared.parts != 1 {
             let expected = report::changes(&prepared.expected, own);
             report::retain_items_of(&mut changes, &expected);
         }

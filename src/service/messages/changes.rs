@@ -365,8 +365,7 @@ impl MessageManager {
         let to = self.recipient_of(&target).await?;
         let mut post = self.new_post(caller, target.author, to, stanza);
         post.occupant = target.occupant;
-        // Before format 4, a message has no purpose, and the API cannot retract one.
-        post.corrects = (post.purpose != Purpose::Unknown).then(|| target.original.id());
+        post.corrects = Some(target.original.id());
         self.send(caller, post).await?;
         Ok(())
     }

@@ -147,7 +147,7 @@ impl MessageManager {
         Post {
             from,
             to,
-            purpose: purpose(&stanza, state.rules()),
+            purpose: purpose(&stanza),
             stanza: StanzaText::new(stanza).as_str().into(),
             caller: caller.name.as_str().into(),
             retraction: None,
@@ -387,7 +387,7 @@ pub(super) fn nickname_holder(
     let holder = room.with_nick(nick).next().map(|one| &one.session.bare);
     Ok(match holder {
         Some(user) if resolver.is_exchanged_with(message, user)? => {
-            Holder::Same(state.rules().checks_nickname_holder().then(|| user.clone()))
+            Holder::Same(Some(user.clone()))
         }
         _ => Holder::Other,
     })

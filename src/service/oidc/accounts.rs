@@ -11,7 +11,6 @@ use super::jwt::{Claims, quoted};
 use super::{LoginError, OidcManager, Settings};
 use crate::auth::console_logins::hash;
 use crate::backend::Request;
-use crate::oidc_settings::check_format;
 use crate::{AuditText, Caller, ServiceError};
 
 /// The name of single sign-on in the audit log.
@@ -100,9 +99,8 @@ impl OidcManager {
     /// single sign-on binds it again.
     ///
     /// # Errors
-    /// There is no such user, or the cluster is unavailable or writes an older format.
+    /// There is no such user, or the cluster is unavailable.
     pub async fn unbind(&self, caller: &Caller, username: Localpart) -> Result<(), ServiceError> {
-        check_format(&self.backend.local())?;
         let text = AuditText::new(format!("removed the single sign-on binding of {username}"))
             .about_user(&username);
         let unbind = Command::Identities(Change::Unbind(username));

@@ -14,7 +14,6 @@ use super::flow::Flow;
 use super::jwt::ALGORITHMS;
 use super::provider::Metadata;
 use super::{OidcManager, Settings};
-use crate::oidc_settings::check_format;
 use crate::{Caller, ServiceError};
 
 /// The result of testing the OpenID Connect settings.
@@ -78,8 +77,7 @@ impl OidcManager {
 
         let state = self.backend.read().await?;
         let mut check = Check::default();
-        let format = check_format(&state).map_err(|error| error.to_string());
-        let settings = check.require("settings", format.and_then(|()| Settings::read(&state)));
+        let settings = check.require("settings", Settings::read(&state));
 
         let mut issuers: BTreeSet<&str> = state
             .keys

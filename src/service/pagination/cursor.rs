@@ -2,29 +2,14 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use hearth_state::State;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use sha2::{Digest, Sha256};
 
-use super::field::FieldValue;
-use super::sort::{CursorVersion, RowOrder, SortKey};
+use super::sort::SortKey;
 
 /// Longer row keys and sort keys are abbreviated to this many bytes and a hash.
 const ROW_KEY_MAX: usize = 128;
 const SORT_KEY_MAX: usize = 256;
-
-impl CursorVersion {
-    /// The version for a page of this state. Any node must be able to serve the next page, so
-    /// version 2 waits until all of them are upgraded.
-    pub fn of(state: &State, cursor: Option<&Cursor>, is_sorted: bool) -> Self {
-        let is_v2 = match cursor {
-            Some(cursor) if is_sorted => cursor.sort_key.is_some(),
-            _ => state.rules().has_cursor_version_2(),
-        };
-        if is_v2 { Self::V2 } else { Self::V1 }
-    }
-}
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Cursor {
@@ -34,9 +19,9 @@ pub struct Cursor {
     index: u64,
     /// The key of the last row, or a prefix of it if there is a hash.
     pub key: String,
-    /// Version 1: the sort value of the last row.
-    value: Value,
-    /// Version 2: the sort key of the last row in Base64, or a prefix of it if there is a hash.
+    /// Always `null`. Nodes of 0.7 refuse a cursor without it.
+    value: (),
+    /// The sort key of the last row in Base64, or a prefix of it if there is a hash.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     sort_key: Option<String>,
     /// Identifies the last row if its key or sort key is abbreviated.
@@ -64,40 +49,39 @@ impl Cursor {
     }
 
     /// After the row with this key, in a list that is in its default order.
-    pub fn after_key(key: &str, version: CursorVersion) -> Self {
-        let is_abbreviated = version == CursorVersion::V2 && key.len() > ROW_KEY_MAX;
+    pub fn after_key(key: &str) -> Self {
         Self {
-            key: if is_abbreviated { prefix(key) } else { key }.to_owned(),
-            hash: is_abbreviated.then(|| hash(key.as_bytes())),
+            hash: (key.len() > ROW_KEY_MAX).then(|| hash(key.as_bytes())),
+            ..Self::after_whole_key(prefix(key))
+        }
+    }
+
+    /// As [`Self::after_key`], but never abbreviated.
+    pub fn after_whole_key(key: &str) -> Self {
+        Self {
+            key: key.to_owned(),
             ..Self::default()
         }
     }
 
     /// After the row with this sort key.
-    pub fn after_sort_key(sort_key: &SortKey, order: &RowOrder) -> Self {
-        Self::sorted(sort_key, order, SORT_KEY_MAX)
+    pub fn after_sort_key(sort_key: &SortKey) -> Self {
+        Self::sorted(sort_key, SORT_KEY_MAX)
     }
 
     /// As [`Self::after_sort_key`], but never abbreviated.
-    pub fn after_whole_sort_key(sort_key: &SortKey, order: &RowOrder) -> Self {
-        Self::sorted(sort_key, order, usize::MAX)
+    pub fn after_whole_sort_key(sort_key: &SortKey) -> Self {
+        Self::sorted(sort_key, usize::MAX)
     }
 
-    fn sorted(sort_key: &SortKey, order: &RowOrder, max_len: usize) -> Self {
+    fn sorted(sort_key: &SortKey, max_len: usize) -> Self {
         let key = String::from_utf8_lossy(sort_key.split().1);
         let bytes = sort_key.as_bytes();
-        match order.version {
-            CursorVersion::V1 => Self {
-                key: key.into_owned(),
-                value: order.decode(sort_key),
-                ..Self::default()
-            },
-            CursorVersion::V2 => Self {
-                key: prefix(&key).to_owned(),
-                sort_key: Some(URL_SAFE_NO_PAD.encode(bytes.get(..max_len).unwrap_or(bytes))),
-                hash: (bytes.len() > max_len).then(|| hash(bytes)),
-                ..Self::default()
-            },
+        Self {
+            key: prefix(&key).to_owned(),
+            sort_key: Some(URL_SAFE_NO_PAD.encode(bytes.get(..max_len).unwrap_or(bytes))),
+            hash: (bytes.len() > max_len).then(|| hash(bytes)),
+            ..Self::default()
         }
     }
 
@@ -131,19 +115,14 @@ impl Cursor {
 
     /// The sort key of the last row. An abbreviated cursor gives a prefix of it, so continuing from
     /// there can repeat rows but never skips one.
-    pub fn lower_bound(&self, order: &RowOrder) -> Vec<u8> {
-        if let Some(sort_key) = &self.sort_key {
-            return URL_SAFE_NO_PAD.decode(sort_key).unwrap_or_default();
-        }
-        let mut sort_key = SortKey::default();
-        let value = FieldValue::from_json(&self.value, None);
-        order.encode(&value, &self.key, &mut sort_key);
-        sort_key.bytes
+    pub fn lower_bound(&self) -> Vec<u8> {
+        let sort_key = self.sort_key.as_deref().unwrap_or_default();
+        URL_SAFE_NO_PAD.decode(sort_key).unwrap_or_default()
     }
 }
 
 fn prefix(key: &str) -> &str {
-    let mut ends = (0..=ROW_KEY_MAX).rev();
+    let mut ends = (0..=ROW_KEY_MAX.min(key.len())).rev();
     ends.find_map(|end| key.get(..end)).unwrap_or_default()
 }
 

@@ -5,7 +5,7 @@
 //!
 //! - `field`: the types and values of the fields of a row
 //! - `filter`: the filter language
-//! - `sort`: sort keys, and the collation of each cursor version
+//! - `sort`: sort keys and their collation
 //! - `cursor`: where a page ended, and the snapshot that it belongs to
 //! - `paginator`: issues cursors and pins their snapshots
 //! - `window`, `cache`: sorted rows that are kept for the following pages
@@ -26,5 +26,5 @@ pub use cursor::Cursor;
 pub use field::{FieldError, FieldPath, FieldType, FieldValue};
 pub use filter::{Filter, Predicate};
 pub(crate) use paginator::Paginator;
-pub use sort::{CursorVersion, RowOrder, Sort, SortKey};
+pub use sort::{RowOrder, Sort, SortKey};
 pub use window::{SortedWindow, WindowBuilder};

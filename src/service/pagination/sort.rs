@@ -1,6 +1,5 @@
 //! Sort orders. Each row gets a sort key: a byte string that compares as the rows do.
 
-use serde_json::Value;
 use unicode_normalization::UnicodeNormalization;
 
 use super::field::{FieldError, FieldPath, FieldType, FieldValue};
@@ -65,30 +64,18 @@ impl SortKey {
     }
 }
 
-/// How a list is sorted, and what its cursors hold. All pages of a list use the same version.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum CursorVersion {
-    /// Nodes of store format 2 only know this one: texts are in code point order, and the cursor
-    /// holds the whole sort value.
-    V1,
-    /// Texts ignore case and accents first, and the cursor has a bounded length.
-    V2,
-}
-
-/// A total order of the rows of a list.
+/// A total order of the rows of a list. In texts, case and accents only break ties.
 #[derive(Clone, Debug)]
 pub struct RowOrder {
     pub field: FieldPath,
     is_descending: bool,
-    pub(super) version: CursorVersion,
 }
 
 impl RowOrder {
-    pub fn new(sort: &Sort, version: CursorVersion) -> Self {
+    pub fn new(sort: &Sort) -> Self {
         Self {
             field: FieldPath::parse(&sort.field),
             is_descending: sort.is_descending,
-            version,
         }
     }
 
@@ -105,12 +92,10 @@ impl RowOrder {
             }
             FieldValue::Text(text) => {
                 bytes.push(TEXT);
-                match self.version {
-                    CursorVersion::V1 => {}
-                    CursorVersion::V2 if text.is_ascii() => {
-                        push_text(text.bytes().map(|byte| byte.to_ascii_lowercase()), bytes);
-                    }
-                    CursorVersion::V2 => push_text(fold(text.nfkd()).bytes(), bytes),
+                if text.is_ascii() {
+                    push_text(text.bytes().map(|byte| byte.to_ascii_lowercase()), bytes);
+                } else {
+                    push_text(fold(text.nfkd()).bytes(), bytes);
                 }
                 push_text(text.bytes(), bytes);
             }
@@ -120,23 +105,6 @@ impl RowOrder {
         }
         bytes.extend_from_slice(row_key.as_bytes());
         out.row_key_len = row_key.len();
-    }
-
-    /// The value in a sort key of [`CursorVersion::V1`].
-    pub(super) fn decode(&self, key: &SortKey) -> Value {
-        let mask = if self.is_descending { u8::MAX } else { 0 };
-        let bytes: Vec<u8> = key.split().0.iter().map(|byte| byte ^ mask).collect();
-        match bytes.as_slice() {
-            [BOOLEAN, value] => Value::Bool(*value != 0),
-            [INTEGER, number @ ..] => <[u8; 8]>::try_from(number).map_or(Value::Null, |number| {
-                Value::from(i64::from_be_bytes(number) ^ i64::MIN)
-            }),
-            [TEXT, text @ .., 0] => {
-                let text = text.iter().map(|byte| byte.wrapping_sub(1)).collect();
-                String::from_utf8(text).map_or(Value::Null, Value::String)
-            }
-            _ => Value::Null,
-        }
     }
 }
 
@@ -149,7 +117,7 @@ fn push_text(text: impl Iterator<Item = u8>, out: &mut Vec<u8>) {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
 
@@ -159,9 +127,9 @@ mod tests {
         key
     }
 
-    fn assert_ascending(version: CursorVersion, values: &[Value]) {
-        let ascending = RowOrder::new(&Sort::parse("x"), version);
-        let descending = RowOrder::new(&Sort::parse("-x"), version);
+    fn assert_ascending(values: &[Value]) {
+        let ascending = RowOrder::new(&Sort::parse("x"));
+        let descending = RowOrder::new(&Sort::parse("-x"));
         for (low, high) in values.iter().zip(values.iter().skip(1)) {
             assert!(
                 key(&ascending, low, "z") < key(&ascending, high, "a"),
@@ -184,11 +152,11 @@ mod tests {
             "", "Albers", "Emile", "emile", "Émile", "Emilia", "Łukasz", "Lyon", "o", "o\0",
             "Østby", "Özil", "Straße", "Strauss", "van Aken", "Zander", "иван", "Яна",
         ];
-        assert_ascending(CursorVersion::V2, &names.map(Value::from));
+        assert_ascending(&names.map(Value::from));
     }
 
     #[test]
-    fn version_1_orders_by_code_point_and_keeps_the_value() {
+    fn values_are_ordered_by_type_first() {
         let values = [
             Value::Null,
             json!(false),
@@ -198,16 +166,7 @@ mod tests {
             json!(9),
             json!(10),
             json!(""),
-            json!("Zander"),
-            json!("van Aken"),
-            json!("Özil"),
         ];
-        assert_ascending(CursorVersion::V1, &values);
-        for sort in ["x", "-x"] {
-            let order = RowOrder::new(&Sort::parse(sort), CursorVersion::V1);
-            for value in &values {
-                assert_eq!(order.decode(&key(&order, value, "row")), *value);
-            }
-        }
+        assert_ascending(&values);
     }
 }

@@ -207,7 +207,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::pagination::{CursorVersion, FieldValue, RowOrder, Sort};
+    use crate::pagination::{FieldValue, RowOrder, Sort};
 
     type Rows = [(SortKey, String)];
 
@@ -257,7 +257,7 @@ mod tests {
             limit in 1..20_usize,
             max_bytes in 0..6000_usize,
         ) {
-            let rows = rows(&RowOrder::new(&Sort::parse(&sort), CursorVersion::V2), &values);
+            let rows = rows(&RowOrder::new(&Sort::parse(&sort)), &values);
             let mut sorted = rows.clone();
             sorted.sort();
             let expected: String = sorted.into_iter().map(|(_, row)| row).collect();
@@ -268,16 +268,16 @@ mod tests {
 
     #[test]
     fn an_abbreviated_cursor_finds_its_row_among_those_with_the_same_prefix() {
-        let order = RowOrder::new(&Sort::parse("-x"), CursorVersion::V2);
+        let order = RowOrder::new(&Sort::parse("-x"));
         let values: Vec<String> = (0..30)
             .map(|n| format!("{}{n}", "x".repeat(3000)))
             .collect();
         let rows = rows(&order, &values);
         let window = build(&rows, &[], 1, usize::MAX);
         for (sort_key, _) in &rows {
-            let cursor = Cursor::after_sort_key(sort_key, &order);
+            let cursor = Cursor::after_sort_key(sort_key);
             assert!(serde_json::to_string(&cursor).unwrap().len() < 500);
-            let found = window.find(&cursor, &cursor.lower_bound(&order));
+            let found = window.find(&cursor, &cursor.lower_bound());
             assert_eq!(found, Some(sort_key.as_bytes()));
         }
     }

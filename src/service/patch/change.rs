@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use hearth_actors::Transition;
 use hearth_state::atomic::Change;
-use hearth_state::jobs::Request as Part;
-use hearth_state::{Command, Refusal, State};
+use hearth_state::{Command, Part, Refusal, State};
 
 use super::{PatchManager, split};
 use crate::backend::Request;
@@ -21,9 +20,8 @@ pub(crate) struct Step {
 /// The log entries of a change.
 #[derive(Clone)]
 pub(crate) struct Entries {
-    /// The commands of each entry. Before format 7, each has one.
+    /// The commands of each entry.
     entries: Vec<Vec<Step>>,
-    is_legacy: bool,
 }
 
 /// Why a change has stopped.
@@ -43,10 +41,8 @@ impl Entries {
         caller: &Caller,
         patches: &PatchManager,
     ) -> Self {
-        let is_legacy = !draft.before.rules().has_atomic_changes();
-        let entries =
-            split::into_entries(steps, draft, caller, patches.backend.domain(), is_legacy);
-        Self { entries, is_legacy }
+        let entries = split::into_entries(steps, draft, caller, patches.backend.domain());
+        Self { entries }
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -55,7 +51,7 @@ impl Entries {
 
     /// Whether the state machine checks it as a whole. Otherwise it needs a dry run first.
     pub(crate) fn is_one_change(&self) -> bool {
-        self.len() == 1 && !self.is_legacy
+        self.len() == 1
     }
 }
 
@@ -68,20 +64,14 @@ impl PatchManager {
         command: Command,
     ) -> Result<(), ServiceError> {
         let request = Request::audited(caller, text, command);
-        let is_legacy = !self.backend.local_for(caller).rules().has_atomic_changes();
 
         // A draft and a job put their commands into log entries themselves.
-        if caller.is_drafting() || caller.recorder.is_some() && !is_legacy {
+        if caller.is_drafting() || caller.is_recording() {
             return self.backend.execute(request).await;
         }
 
-        let part = self.backend.part(request);
-        if is_legacy {
-            return self.execute_whole(caller, part).await;
-        }
-
         let change = Change {
-            requests: vec![part],
+            requests: vec![self.backend.part(request)],
             allows_lockout: !caller.refuses_lockout,
         };
         let executed = self.backend.execute(Request::change(caller, change)).await;
@@ -96,7 +86,7 @@ impl PatchManager {
         entries: Entries,
         allows_lockout: bool,
     ) -> Result<Option<Transition>, Stopped> {
-        let (count, is_legacy) = (entries.len(), entries.is_legacy);
+        let count = entries.len();
         let before = self.backend.local_for(caller);
         let mut transition = None;
 
@@ -108,24 +98,17 @@ impl PatchManager {
                 refuses_lockout: false,
                 ..caller.clone()
             };
-            let (items, mut requests): (Vec<_>, Vec<_>) =
+            let (items, requests): (Vec<_>, Vec<_>) =
                 steps.into_iter().map(|step| (step.item, step.part)).unzip();
 
-            let executed = match requests.pop_if(|_| is_legacy) {
-                Some(part) => self.execute_whole(&caller, part).await.map(|()| None),
-                None => {
-                    let change = Change {
-                        requests,
-                        allows_lockout,
-                    };
-                    self.backend.execute_change(&caller, change).await
-                }
+            let change = Change {
+                requests,
+                allows_lockout,
             };
+            let executed = self.backend.execute_change(&caller, change).await;
             transition = executed.map_err(|error| {
                 let (position, error) = refused_part(error);
-                let item = position
-                    .or(is_legacy.then_some(0))
-                    .and_then(|position| items.get(position).copied());
+                let item = position.and_then(|position| items.get(position).copied());
                 Stopped {
                     error,
                     item,
@@ -134,7 +117,7 @@ impl PatchManager {
             })?;
         }
 
-        if count == 1 && !is_legacy {
+        if count == 1 {
             return Ok(transition);
         }
         let after: Arc<State> = self.backend.local_for(caller);

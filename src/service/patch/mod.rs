@@ -7,7 +7,6 @@
 //! merge, schema   the merge and the differences of documents; the check of a patch
 //! document        the types of documents and patches
 //! change, split   executes commands as an atomic change; divides one that is too large
-//! legacy_formats  stores whole items before format 7
 //! user, group, room, bookmark, properties, key, webhook   one kind of item each
 //! ```
 
@@ -16,7 +15,6 @@ pub(crate) mod change;
 mod document;
 mod group;
 mod key;
-mod legacy_formats;
 mod merge;
 mod properties;
 mod room;

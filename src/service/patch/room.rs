@@ -219,7 +219,7 @@ fn affiliations(
     Ok(entries.into_iter().map(with_affiliation).collect())
 }
 
-pub(super) fn entry(affiliate: Affiliate, affiliation: Affiliation) -> AffiliationEntry {
+fn entry(affiliate: Affiliate, affiliation: Affiliation) -> AffiliationEntry {
     AffiliationEntry {
         affiliation,
         name: affiliate.into(),

@@ -9,9 +9,8 @@ use hearth_state::affiliations::Affiliate;
 use hearth_state::budget::{Budget, Cost};
 use hearth_state::communication_rules::{self as rules, Action, Edit, Party};
 use hearth_state::federation::{self, Policy};
-use hearth_state::jobs::Request as Part;
 use hearth_state::properties::{self, ADMIN_GROUP, ADMINS, SHARED_SECRET};
-use hearth_state::{Authority, Command, State, groups, rooms, shared_bookmarks};
+use hearth_state::{Authority, Command, Part, State, groups, rooms, shared_bookmarks};
 
 use super::change::Step;
 use crate::Caller;
@@ -33,16 +32,15 @@ enum Phase {
     ReplaceCredentials,
 }
 
-/// Without `is_legacy`, a change that fits is one entry in the order of its draft.
+/// A change that fits is one entry in the order of its draft.
 pub(super) fn into_entries(
     steps: Vec<Step>,
     draft: &Transition,
     caller: &Caller,
     own: &Domain,
-    is_legacy: bool,
 ) -> Vec<Vec<Step>> {
     let cost = |step: &Step| Cost::of_part(&step.part, own, &draft.before);
-    if !is_legacy && fits(steps.iter().map(cost).sum()) {
+    if fits(steps.iter().map(cost).sum()) {
         return vec![steps];
     }
 
@@ -60,7 +58,7 @@ pub(super) fn into_entries(
 
         total = total + cost(&step);
         match entries.last_mut() {
-            Some(entry) if !is_legacy && !begins_roles && fits(total) => entry.push(step),
+            Some(entry) if !begins_roles && fits(total) => entry.push(step),
             _ => {
                 total = cost(&step);
                 entries.push(vec![step]);
@@ -203,5 +201,111 @@ impl Order<'_> {
         } else {
             Phase::Redefine
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use hearth_base::addresses::ClientAddress;
+    use hearth_base::jid::BareJid;
+    use hearth_state::testing::{World, domain};
+
+    use super::*;
+
+    /// The item of the steps that only make a change too large for one entry.
+    const PADDING: usize = usize::MAX;
+
+    fn step(item: usize, command: impl Into<Command>) -> Step {
+        let part = Part {
+            command: command.into(),
+            audit: None,
+            precondition: None,
+        };
+        Step { item, part }
+    }
+
+    fn edit_members(group: &str, members: &[(&str, Option<groups::Role>)]) -> Command {
+        let member = |(jid, role): &(&str, _)| (BareJid::parse(jid).unwrap(), *role);
+        let patch = groups::Patch {
+            name: group.into(),
+            members: members.iter().map(member).collect(),
+            ..groups::Patch::default()
+        };
+        groups::Command::Patch(Box::new(patch)).into()
+    }
+
+    fn create_group(name: &str) -> Command {
+        let name = name.to_owned();
+        let definition = groups::Definition::default();
+        groups::Command::Create { name, definition }.into()
+    }
+
+    fn edit_room() -> Command {
+        let jid = BareJid::parse("deals@conference.example.org").unwrap();
+        let patch = rooms::Patch {
+            address: rooms::Address::of(&jid).unwrap(),
+            settings: rooms::SettingsPatch::default(),
+            subject: Some(None),
+            affiliations: Vec::new(),
+            invite: false,
+        };
+        rooms::Command::Patch(Box::new(patch)).into()
+    }
+
+    /// The members of `Admins` are administrators, and a rule denies `Banned` everything.
+    fn company() -> Arc<State> {
+        let rule = rules::Rule {
+            action: Action::Deny,
+            from: Party::Group("Banned".into()),
+            to: Party::Anyone,
+            is_enabled: true,
+            description: String::new(),
+        };
+        let admins = properties::Command::Set {
+            key: ADMIN_GROUP.into(),
+            value: "Admins".into(),
+        };
+
+        let mut world = World::default();
+        for command in [
+            create_group("Admins"),
+            create_group("Banned"),
+            rules::Command::Add((Arc::new(rule), None)).into(),
+            admins.into(),
+        ] {
+            world.apply(command).outcome.unwrap();
+        }
+        Arc::new(world.state)
+    }
+
+    #[test]
+    fn a_split_change_restricts_first_and_takes_the_callers_role_last() {
+        let leaves = ("ann@example.org", None);
+        let joins = ("intern@example.org", Some(groups::Role::Member));
+        let [admins, banned, sales, board, room] = [0, 1, 2, 3, 4];
+        let mut steps = vec![
+            step(admins, edit_members("Admins", &[leaves])),
+            step(banned, edit_members("Banned", &[leaves])),
+            step(sales, edit_members("Sales", &[leaves, joins])),
+            step(board, create_group("Board")),
+            step(room, edit_room()),
+        ];
+        steps.extend(vec![step(PADDING, create_group("New")); 25_000]);
+
+        let draft = Transition {
+            before: company(),
+            after: company(),
+        };
+        let caller = Caller::new("ann", ClientAddress::LOCALHOST, "REST API");
+        let entries = into_entries(steps, &draft, &caller, &domain());
+
+        let items = entries.iter().flatten().map(|step| step.item);
+        assert_eq!(
+            Vec::from_iter(items.filter(|item| *item != PADDING)),
+            [board, sales, room, banned, sales, admins]
+        );
+        assert_eq!(entries.last().unwrap().len(), 1);
     }
 }

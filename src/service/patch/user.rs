@@ -95,7 +95,7 @@ impl PatchManager {
             })
         };
 
-        let item = Item::account(&self.backend.local(), name, self.backend.domain());
+        let item = Item::account(name, self.backend.domain());
         self.retrier.until_no_conflict(caller, item, attempt).await
     }
 }

@@ -14,11 +14,6 @@ use super::ServiceError;
 use crate::Backend;
 use crate::backend;
 
-/// Whether the cluster writes a format that can hold privacy lists.
-pub fn has_privacy_lists(state: &State) -> bool {
-    state.rules().has_privacy_lists()
-}
-
 /// A group in a new version of the list `name` that the owner's roster does not have. Groups that the
 /// stored version names are accepted, so a list stays editable after one of its groups is gone.
 pub fn unknown_group<'l>(

@@ -16,7 +16,7 @@ use super::ProfileManager;
 use super::photo::{self, Photo};
 use super::vcard4;
 use crate::backend::Request;
-use crate::pubsub::{is_pubsub_available, item_change, may_see_avatar};
+use crate::pubsub::{item_change, may_see_avatar};
 use crate::{AuditText, Caller, ServiceError};
 
 /// The id of the metadata item that announces that a user has no avatar.
@@ -66,9 +66,6 @@ impl ProfileManager {
         include_photo: bool,
     ) -> Result<Option<String>, ServiceError> {
         let stored = state.vcards.get(user).map(AsRef::as_ref);
-        if !is_pubsub_available(state) {
-            return Ok(stored.map(str::to_owned));
-        }
         let photo = match include_photo {
             true => self.avatar(state, user).await?,
             false => None,
@@ -116,18 +113,13 @@ impl ProfileManager {
         let command = match vcard {
             // Deleting the vCard of a missing user is not an error.
             None if state.users.get(&username).is_none() => Vcard::Delete(username),
-            vcard if is_pubsub_available(&state) => {
+            vcard => {
                 let item = self.stored_vcard4(&state, &username).await?;
                 let mut split =
                     keep_directory_fields(&state, self.split_vcard(&state, username, vcard));
                 vcard4::prune_item(&state, item.as_ref(), &mut split);
                 Vcard::SetWithItems(split)
             }
-            Some(vcard) => Vcard::Set {
-                username,
-                vcard: vcard.into(),
-            },
-            None => Vcard::Delete(username),
         };
         self.backend
             .execute(Request::audited(caller, text, Command::Vcards(command)))
@@ -137,12 +129,11 @@ impl ProfileManager {
     /// The bytes of `vcard` that count towards the size limit for users. A photo does not count if it
     /// is stored as the avatar, or if the stored vCard already contains it.
     pub fn counted_vcard_len(&self, state: &State, user: &Localpart, vcard: &str) -> usize {
-        if is_pubsub_available(state) {
-            let split = self.split_vcard(state, user.clone(), Some(vcard.to_owned()));
-            if let Some(rest) = split.vcard.rest.filter(|rest| rest.len() < vcard.len()) {
-                return rest.len();
-            }
+        let split = self.split_vcard(state, user.clone(), Some(vcard.to_owned()));
+        if let Some(rest) = split.vcard.rest.filter(|rest| rest.len() < vcard.len()) {
+            return rest.len();
         }
+
         let picture = |vcard: &str| photo::extract(vcard)?.1.bytes();
         let stored = state.vcards.get(user).and_then(|stored| picture(stored));
         let unchanged = stored.filter(|stored| picture(vcard).as_ref() == Some(stored));

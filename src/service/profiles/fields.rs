@@ -14,7 +14,6 @@ use hearth_xml::{Element, ns};
 
 use super::{ProfileManager, VCARD_MAX, vcard4};
 use crate::backend::Request;
-use crate::pubsub::is_pubsub_available;
 use crate::{AuditText, Caller, Invalid, ServiceError};
 
 /// The maximum length of a new value, in characters.
@@ -295,22 +294,17 @@ impl ProfileManager {
         }
         let text = AuditText::with_details(format!("edited user {username}"), "set vCard")
             .about_user(&username);
-        let vcard: Arc<str> = profile.text.into();
-        let command = if is_pubsub_available(&state) {
-            let item = self.stored_vcard4(&state, &username).await?;
-            let mut split = self.split_vcard(&state, username, None);
-            split.vcard.rest = Some(vcard);
-            split.vcard.expected = state
-                .vcards
-                .get(&split.username)
-                .map(|stored| digest(stored));
-            // The avatar stays as it is.
-            Arc::make_mut(&mut split.vcard.revision).changes.clear();
-            vcard4::prune_item(&state, item.as_ref(), &mut split);
-            Vcard::SetWithItems(split)
-        } else {
-            Vcard::Set { username, vcard }
-        };
+
+        let item = self.stored_vcard4(&state, &username).await?;
+        let expected = state.vcards.get(&username).map(|stored| digest(stored));
+        let mut split = self.split_vcard(&state, username, None);
+        split.vcard.rest = Some(profile.text.into());
+        split.vcard.expected = expected;
+        // The avatar stays as it is.
+        Arc::make_mut(&mut split.vcard.revision).changes.clear();
+        vcard4::prune_item(&state, item.as_ref(), &mut split);
+
+        let command = Vcard::SetWithItems(split);
         self.backend
             .execute(Request::audited(caller, text, Command::Vcards(command)))
             .await

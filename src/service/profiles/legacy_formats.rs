@@ -1,5 +1,4 @@
-//! Migrates bookmarks and vCard photos from format 1 to PEP, account by account, once the cluster
-//! writes format 2.
+//! Migrates bookmarks and vCard photos from format 1 to PEP, account by account.
 //!
 //! An account that needs them earlier is migrated on demand: see
 //! [`ProfileManager::migrate_to_pep`].
@@ -18,22 +17,18 @@ use super::bookmarks::BOOKMARK_LIST;
 use super::{ProfileManager, bookmark_list};
 use crate::ServiceError;
 use crate::backend::Request;
-use crate::pubsub::is_pubsub_available;
 
-/// How often the leader checks whether the cluster writes format 2.
-const POLL_INTERVAL: Duration = Duration::from_secs(2);
+/// The delay before a migration that has failed is repeated.
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 /// The number of accounts looked up at a time.
 const BATCH_SIZE: usize = 100;
 
 /// Starts the worker that runs the migration once. A later leader finds nothing left to migrate.
 pub(crate) fn start_migration(manager: &Arc<ProfileManager>) {
-    let worker = Worker::leader_only("pep-migration").every(POLL_INTERVAL);
+    let worker = Worker::leader_only("pep-migration").every(RETRY_INTERVAL);
     manager
         .backend
         .spawn_worker(worker, manager, |manager| async move {
-            if !is_pubsub_available(&manager.backend.local()) {
-                return Ok(Next::Skipped);
-            }
             let moved = manager.migrate_all_to_pep().await?;
             if moved > 0 {
                 tracing::info!(moved, "migrated bookmarks and vCard photos to PEP");
@@ -49,9 +44,6 @@ impl ProfileManager {
     /// The cluster is unavailable.
     pub async fn migrate_to_pep(&self, user: &Localpart) -> Result<(), ServiceError> {
         let state = self.backend.local();
-        if !is_pubsub_available(&state) {
-            return Ok(());
-        }
         for moved in [
             self.migrate_bookmarks(&state, user).await,
             self.migrate_photo(&state, user).await,

@@ -14,8 +14,7 @@ use crate::ServiceError;
 
 impl ProfileManager {
     /// Fills in what a sync does to the vCard and the avatar of `directory_user`. `mapped` is `None` without a
-    /// mapping. Formats before 3 cannot store the user's own vCard and avatar, so those are
-    /// overwritten.
+    /// mapping.
     ///
     /// # Errors
     /// [`ServiceError::Internal`] if the disk fails.
@@ -25,10 +24,9 @@ impl ProfileManager {
         mapped: Option<String>,
     ) -> Result<(), ServiceError> {
         let (state, user) = (self.backend.local(), &directory_user.username);
-        let can_keep = state.rules().keeps_own_vcard_while_mapped();
         let former = state.users.get(user).and_then(|user| user.entry.as_deref());
         let Some(mapped) = mapped else {
-            let former = former.filter(|former| former.has_vcard && can_keep);
+            let former = former.filter(|former| former.has_vcard);
             directory_user.vcard = former.map(|former| {
                 Arc::new(Split {
                     rest: former.own_vcard.clone(),
@@ -39,11 +37,11 @@ impl ProfileManager {
             return Ok(());
         };
         let (mut split, photo) = self.split_directory_vcard(&state, user, mapped);
-        if can_keep && former.is_none_or(|former| !former.has_vcard) {
+        if former.is_none_or(|former| !former.has_vcard) {
             directory_user.entry.own_vcard = state.vcards.get(user).cloned();
         }
         let former_photo = former.and_then(|former| former.photo.as_ref());
-        if can_keep && photo.is_some() && state.vcards.photo(user) != former_photo {
+        if photo.is_some() && state.vcards.photo(user) != former_photo {
             directory_user.entry.own_photo = self.own_photo(&state, user).await?;
         }
         if let Some(former) = former.filter(|_| photo.is_none()) {

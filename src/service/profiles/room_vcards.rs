@@ -16,7 +16,7 @@ use super::VCARD_MAX;
 use super::photo::{self, Photo};
 use crate::backend::Request;
 use crate::properties::MUC_VCARDS;
-use crate::pubsub::{is_pubsub_available, item_change};
+use crate::pubsub::item_change;
 use crate::{Caller, ServiceError};
 
 /// The maximum number of image formats of a room's avatar.
@@ -26,7 +26,7 @@ const NO_AVATAR: &str = "none";
 
 /// Whether rooms can have vCards.
 pub fn has_vcards(state: &State) -> bool {
-    is_pubsub_available(state) && MUC_VCARDS.get(state)
+    MUC_VCARDS.get(state)
 }
 
 /// The SHA-1 of a room's avatar in each of its formats.

@@ -7,7 +7,6 @@ use hearth_state::State;
 use hearth_state::pubsub::config::AVATAR_DATA;
 use hearth_state::pubsub::{AccessModel, Address, Affiliation, Fault, Host, Node};
 
-use super::is_pubsub_available;
 use crate::properties::{
     PEP_ENABLED, PUBSUB_ANYONE_CREATES, PUBSUB_CREATORS, PUBSUB_SYSADMINS, list_contains_user,
 };
@@ -16,7 +15,7 @@ use crate::rosters::visibility::{is_blocked, is_granted};
 
 /// Whether PEP is offered to clients.
 pub fn is_pep_enabled(state: &State) -> bool {
-    is_pubsub_available(state) && PEP_ENABLED.get(state)
+    PEP_ENABLED.get(state)
 }
 
 /// Whether a user may create nodes at the service.

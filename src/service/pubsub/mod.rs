@@ -15,7 +15,7 @@ use hearth_base::telemetry::trace;
 use hearth_state::pubsub::{
     Address, Change, Command as PubSub, Host, Item, Node, OwnerRequest, Retraction,
 };
-use hearth_state::{Command, Reply, State, encoding};
+use hearth_state::{Command, Reply, encoding};
 use hearth_store::{Keyspace, TableReader};
 pub(crate) use limits::limits;
 
@@ -25,11 +25,6 @@ use crate::backend::Request;
 
 /// An item and its payload, which is an element as canonical XML or empty.
 pub type Published = (Arc<Item>, Arc<str>);
-
-/// Whether PubSub is available, which requires every node of the cluster to support it.
-pub fn is_pubsub_available(state: &State) -> bool {
-    state.rules().has_pubsub()
-}
 
 /// Changes PubSub and PEP nodes, and reads their payloads.
 pub struct PubSubManager {

@@ -211,8 +211,7 @@ impl RetentionManager {
     /// Applies the shorter limits that are delayed, or held after a restore or a recovery.
     ///
     /// # Errors
-    /// The caller is no administrator. [`ServiceError::Temporary`] if a member's limits are unknown, or the cluster
-    /// writes an older format.
+    /// The caller is no administrator. [`ServiceError::Temporary`] if a member's limits are unknown.
     pub async fn confirm(&self, caller: &Caller) -> Result<RetentionStatus, ServiceError> {
         let mut overview = self.overview().await?;
         let state = self.backend.local();

@@ -166,8 +166,7 @@ impl AffiliateName<'_> {
         }
 
         let is_domain = |jid: &BareJid| {
-            state.rules().has_domain_affiliations()
-                && !jid.has_node()
+            !jid.has_node()
                 && (name.ends_with('.')
                     || is_ban && FEDERATION_IS_OPEN.get(state)
                     || jid.domain() == server.as_str()

@@ -11,7 +11,7 @@ use hearth_state::Reply;
 use hearth_state::affiliations::Affiliation;
 use hearth_state::rooms::{
     Address, Change, Command as Chat, Decline, JoinRequest, ModerationAction, Password,
-    Registration, Room, RoomOrigin, Settings, UserOrGroup,
+    Registration, Room, RoomOrigin, Settings, UserOrGroup, affiliation,
 };
 use hearth_state::{Command, Refusal, State};
 use hearth_xml::{Element, ns};
@@ -43,12 +43,6 @@ fn default_room_settings(address: &Address) -> Settings {
         max_users: DEFAULT_MAX_USERS,
         ..Settings::initial(RoomOrigin::Client)
     }
-}
-
-/// A user's effective affiliation with a room, direct or through a group.
-pub fn affiliation(state: &State, room: &Room, user: &BareJid) -> Option<Affiliation> {
-    let groups: Vec<_> = state.groups.of(user).cloned().collect();
-    room.affiliations.effective(user, &groups)
 }
 
 /// Whether a user may read what is said in the room at `jid`, through XMPP or with an API key for their account.
@@ -124,7 +118,6 @@ impl RoomManager {
                 (may_create && has_account).then(|| Box::new(default_room_settings(&address)));
         }
 
-        entrant.is_update &= state.rules().tells_joins_from_presence_updates();
         Ok(Chat::Enter { address, entrant })
     }
 
@@ -148,12 +141,10 @@ impl RoomManager {
         {
             return Ok(());
         }
-        let farewell =
-            Some(farewell).filter(|_| self.backend.local().rules().has_parting_presence());
         let leave = Chat::Leave {
             address,
             serial,
-            presence: farewell.unwrap_or_default(),
+            presence: farewell,
         };
         match self.change_room(leave).await {
             // The occupant was removed concurrently.
@@ -275,7 +266,7 @@ impl RoomManager {
             by: Some(by),
             reason,
             alternative,
-            password: password.filter(|_| state.rules().has_alternative_room_password()),
+            password,
         };
         drop(state);
 
@@ -323,11 +314,6 @@ impl RoomManager {
         let state = self.backend.local();
         let room = state.rooms.get(&address.service, &address.room);
         let room = room.ok_or_else(|| Refusal::RoomNotFound(address.room.to_string()))?;
-        if !state.rules().records_invitations() {
-            // Older formats do not know who was invited. Only an occupant can have sent the invitation.
-            let is_inside = room.iter().any(|one| one.session.bare == inviter);
-            return is_inside.then_some(()).ok_or(Refusal::NotAllowed.into());
-        }
         let decline = Decline {
             address,
             invitee,

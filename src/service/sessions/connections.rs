@@ -48,7 +48,7 @@ fn keeps_old_session(state: &State) -> bool {
 impl SessionManager {
     /// Whether clients can log in without an account.
     pub fn admits_guests(&self, state: &State) -> bool {
-        state.rules().has_guests() && properties::GUESTS_ENABLED.get(state)
+        properties::GUESTS_ENABLED.get(state)
     }
 
     /// Opens a session and returns its serial.
@@ -125,9 +125,7 @@ impl SessionManager {
             carbons: connection.carbons,
             device: connection.device.clone().map(Box::new),
             login_token: connection.proof.login_token(),
-            account_created: account
-                .map(|user| user.created)
-                .filter(|_| state.rules().binds_authenticated_account()),
+            account_created: account.map(|user| user.created),
         };
 
         Ok(match anonymous {

@@ -89,7 +89,7 @@ impl History {
             return;
         }
 
-        if state.rules().journals_deletions() && entry.id > state.audit.journal().starts_after() {
+        if entry.id > state.audit.journal().starts_after() {
             self.read_journal(state, domain, Some(entry));
         } else if let Some(recorded) = recorded_by(entry) {
             self.apply_recorded(state, domain, entry, recorded);

@@ -102,11 +102,8 @@ impl Undeleter {
         Box::pin(async move {
             caller.check_unlimited()?;
 
-            if !self.backend.read().await?.rules().has_undeletion() {
-                return Err(temporary(
-                    "Undeleting requires store format 5; finish the cluster's upgrade first",
-                ));
-            }
+            // A probe fails without a quorum, before its client has read the whole backup.
+            self.backend.read().await?;
 
             let busy = |_| temporary("This node is busy with another undeletion; try again later");
             let mut history = timeout(WAIT_MAX, self.history.lock()).await.map_err(busy)?;

@@ -168,10 +168,7 @@ impl Planner<'_> {
     /// entry has returned. The error says why it cannot return.
     fn target(&self, name: &Name, object: &Object, deletion: &Deletion) -> Result<Name, String> {
         match (self.holder_of_entry(object, deletion), name) {
-            (Some(other), _) if self.state.rules().journals_deletions() => Ok(other),
-            (Some(other), _) => Err(format!(
-                "its directory entry now belongs to the {other}, which can get its data once the cluster's upgrade is finished"
-            )),
+            (Some(other), _) => Ok(other),
             (None, _) if self.exists(name) => Err(NEW_HOLDER.to_owned()),
             // Properties give roles to a name, so the account would get them by returning.
             (None, Name::User(user)) => match roles(self.state, self.domain, user).first() {
@@ -230,9 +227,7 @@ impl Planner<'_> {
             }
             (Object::Group(group), Name::Group(name)) => {
                 group.name = Arc::clone(name);
-                if self.state.rules().journals_deletions() {
-                    group.deletion = deletion.entry;
-                }
+                group.deletion = deletion.entry;
 
                 if let Some(returned) = self.state.groups.get(name) {
                     group.entry = returned.entry.clone();

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 /// The largest encoded message. An undeletion of this size is within the budget of a log entry.
 pub(super) const MESSAGE_BYTES_MAX: usize = 24 << 20;
 
-/// A request without a message. It only checks the caller and the store format.
+/// A request without a message. It only checks the caller and the quorum.
 pub(super) const PROBE: [u8; 4] = [0; 4];
 
 #[derive(Serialize, Deserialize)]

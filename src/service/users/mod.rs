@@ -316,12 +316,11 @@ impl UserManager {
         let new = self.verifier(caller, password.clone()).await?;
 
         let state = self.backend.read_for(caller).await?;
-        let is_compared = state.rules().ignores_unchanged_updates() && !caller.is_dry_run();
         let Some(user) = state.users.get(username) else {
             return Ok(new);
         };
         let is_in_directory = user.entry.is_some();
-        if !is_compared || is_in_directory {
+        if caller.is_dry_run() || is_in_directory {
             return Ok(new);
         }
 
@@ -374,7 +373,7 @@ pub(super) fn check(account: &Account, min_length: usize) -> Result<(), Invalid>
 
 /// Rejects a guest's name for a new account. The state machine would report it as taken.
 pub(crate) fn check_not_reserved(state: &State, name: &Localpart) -> Result<(), Invalid> {
-    match is_guest(name) && state.rules().has_guests() && !state.users.contains(name) {
+    match is_guest(name) && !state.users.contains(name) {
         true => Err(Invalid::Request(format!(
             "the username {name} has the form that is reserved for guests; choose another"
         ))),

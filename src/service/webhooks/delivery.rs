@@ -97,8 +97,7 @@ impl Dispatcher {
     /// The progress that has not been committed yet.
     fn progress(&self, state: &State) -> Vec<Progress> {
         let progress = self.senders.iter().filter_map(|(id, sender)| {
-            let (mut status, tag) = (sender.status.borrow().clone(), sender.webhook.tag);
-            status.batch_end = status.batch_end.filter(|_| stores_batches(state));
+            let (status, tag) = (sender.status.borrow().clone(), sender.webhook.tag);
             let is_committed = state.webhooks.get(*id)?.status == status;
             let id = *id;
             (!is_committed).then_some(Progress { id, tag, status })
@@ -141,11 +140,6 @@ impl Task for Dispatcher {
     fn step_down(&mut self) {
         self.senders.clear();
     }
-}
-
-/// Before format 3, only the leader's memory has the end of the batch in flight.
-fn stores_batches(state: &State) -> bool {
-    state.rules().stores_webhook_batches()
 }
 
 fn spawn_sender(manager: &Arc<WebhookManager>, id: u64, webhook: Arc<Webhook>) -> Sender {
@@ -211,7 +205,7 @@ impl Delivery {
             .webhooks
             .get(self.id)
             .and_then(|webhook| webhook.status.batch_end);
-        if stored == Some(end) || !stores_batches(&state) {
+        if stored == Some(end) {
             return Ok(());
         }
         drop(state);

@@ -25,7 +25,7 @@ pub(crate) fn problems(manager: &WebhookManager, state: &State) -> Option<String
             WebhookStatus::Active if webhook.status.lag_seconds(now) > MAX_DELAY => {
                 "has undelivered events older than 10 minutes"
             }
-            WebhookStatus::Active if is_unowned(webhook, state) => {
+            WebhookStatus::Active if is_unowned(webhook) => {
                 "delivers messages and has no recorded owner; check its URL, then delete it or run `hearth webhook take-over`"
             }
             WebhookStatus::Active => return None,
@@ -36,9 +36,7 @@ pub(crate) fn problems(manager: &WebhookManager, state: &State) -> Option<String
     (!problems.is_empty()).then(|| format!("{problems}; see `hearth webhook list`"))
 }
 
-/// Whether a webhook from an older release delivers messages whatever has become of its creator. It
-/// can be taken over once the whole cluster is upgraded.
-fn is_unowned(webhook: &Webhook, state: &State) -> bool {
-    let is_unknown = webhook.owner.recorded().is_none() && state.rules().records_issuers();
-    is_unknown && webhook.settings.messages.is_some()
+/// Whether a webhook from an older release delivers messages whatever has become of its creator.
+fn is_unowned(webhook: &Webhook) -> bool {
+    webhook.owner.recorded().is_none() && webhook.settings.messages.is_some()
 }

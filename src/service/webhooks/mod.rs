@@ -80,10 +80,6 @@ impl WebhookManager {
     ) -> Result<(u64, Secret), ServiceError> {
         check(caller, &settings)?;
         let state = self.backend.read().await?;
-        if !state.rules().has_change_feed() {
-            let reason = "There are no webhooks until all nodes run the new release";
-            return Err(ServiceError::Temporary(reason.to_owned()));
-        }
         resolve_authorization(&mut settings, None)?;
         let seed = self.backend.secret_bytes(caller, b"webhook")?;
         let secret = Secret::new(format!("{PREFIX}{}", STANDARD.encode(&seed)));
@@ -205,7 +201,7 @@ impl WebhookManager {
     }
 
     fn target(&self, caller: &Caller, id: u64) -> WebhookRef {
-        let by = self.backend.authority(caller);
+        let by = caller.authority.clone();
         WebhookRef { id, by }
     }
 

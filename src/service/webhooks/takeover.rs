@@ -5,7 +5,7 @@ use hearth_base::scopes::{Area, Scope};
 use hearth_base::userref::path_user;
 use hearth_state::reach::Reach;
 use hearth_state::webhooks::{Command as Change, Webhook};
-use hearth_state::{Command, FormatRules, Refusal, State};
+use hearth_state::{Command, Refusal, State};
 
 use super::{WebhookManager, missing_scope};
 use crate::backend::Request;
@@ -73,8 +73,8 @@ impl WebhookManager {
     /// Makes an administrator the owner of a webhook. A suspended one resumes where it stopped.
     ///
     /// # Errors
-    /// The caller is not an administrator, there is no such webhook, the reach is unknown or does
-    /// not cover its events, or the cluster's format cannot store a limited reach.
+    /// The caller is not an administrator, there is no such webhook, or the reach is unknown or does
+    /// not cover its events.
     pub async fn take_over_webhook(
         &self,
         caller: &Caller,
@@ -100,18 +100,7 @@ impl WebhookManager {
             [format!("reach = {reach}")],
         );
         let issuer = self.backend.issuer(caller);
-        let change = match reach {
-            reach if state.rules().keeps_webhook_reach() => {
-                Change::TakeOverWithin((id, issuer, reach))
-            }
-            Reach::Unlimited => Change::TakeOver((id, issuer)),
-            Reach::Limited { .. } => {
-                return Err(ServiceError::Temporary(format!(
-                    "Taking over a webhook with a limited reach needs store format {}, which is written once all nodes run a release that supports it",
-                    FormatRules::first_format(FormatRules::keeps_webhook_reach)
-                )));
-            }
-        };
+        let change = Change::TakeOverWithin((id, issuer, reach));
         self.backend
             .execute(Request::audited(caller, text, Command::Webhooks(change)))
             .await

@@ -8,8 +8,6 @@ use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
 use serde::{Deserialize, Serialize};
 
-use crate::FormatRules;
-
 /// The type of a changed item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Kind {
@@ -57,23 +55,6 @@ impl Kind {
 
     pub fn name(self) -> &'static str {
         self.entry().1
-    }
-
-    fn rule(self) -> fn(FormatRules) -> bool {
-        match self {
-            Self::Services => FormatRules::reports_chat_services,
-            _ => FormatRules::has_change_feed,
-        }
-    }
-
-    /// Whether the feed reports this kind under these rules.
-    pub fn is_reported(self, rules: FormatRules) -> bool {
-        self.rule()(rules)
-    }
-
-    /// The first format in which the feed reports this kind.
-    pub fn first_format(self) -> u8 {
-        FormatRules::first_format(self.rule())
     }
 
     /// The scope that an API key or a delegated administrator needs to read items of this kind.

@@ -39,7 +39,7 @@ impl Properties {
     }
 
     /// The edits that give the properties these values.
-    pub fn edits_for(&self, values: Vec<(String, Option<String>)>) -> Vec<Edit> {
+    pub(super) fn edits_for(&self, values: Vec<(String, Option<String>)>) -> Vec<Edit> {
         let edit = |(key, new): (String, _)| Edit {
             old: self.value(&key).map(str::to_owned),
             key,

@@ -184,10 +184,6 @@ impl Negotiation<'_> {
             offer.allow_plain();
         }
 
-        // Nodes before format 2 cannot apply the commands that SASL2 logins propose.
-        if !service.local().rules().has_devices() {
-            return offer;
-        }
         let names_account = name.is_some();
         let has_tokens = service.devices.token_lifetime().is_some();
         offer.with_sasl2(names_account, has_tokens)

@@ -78,8 +78,8 @@ impl Negotiation<'_> {
         Ok(Err(id.failed(state.sessions.last_message(user, id.serial))))
     }
 
-    /// Ends a session that cannot be taken over, because its node runs an older release or does not
-    /// respond. After that none of its messages can reach the log, so their count is exact.
+    /// Ends a session that cannot be taken over, because its node does not respond. After that
+    /// none of its messages can reach the log, so their count is exact.
     async fn end_unreachable_session(&self, user: &Localpart, serial: u64) {
         let service = &self.server.service;
         let state = service.local();

@@ -100,9 +100,9 @@ pub(crate) fn is_private(stanza: &Element) -> bool {
     has_hint(stanza, "no-copy") || stanza.child("private", ns::CARBONS).is_some()
 }
 
-pub(crate) fn handling(stanza: &Element, service: &Service) -> Handling {
+pub(crate) fn handling(stanza: &Element) -> Handling {
     Handling {
-        purpose: purpose(stanza, service.local().rules()),
+        purpose: purpose(stanza),
         is_chat: is_conversational(stanza),
         has_body: has_body(stanza),
         is_transient: has_hint(stanza, "no-permanent-store"),

@@ -13,7 +13,6 @@ use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Domain};
 use hearth_service::domains::{pubsub_service, user_search_service};
-use hearth_service::profiles::vcard4;
 use hearth_service::pubsub::access::is_pep_enabled;
 use hearth_service::rosters::visibility::{is_blocked, is_granted};
 use hearth_state::State;
@@ -60,13 +59,13 @@ const SERVICE_NAME: &str = "Publish-Subscribe";
 fn account_info(state: &State) -> Element {
     let mut identities = vec![identity("account", "registered")];
     let mut features = ACCOUNT_FEATURES.to_vec();
-    features.extend(crate::retraction::features(state));
-    features.extend(hearth_service::push::is_available(state).then_some(ns::PUSH));
+    features.extend(crate::retraction::FEATURES);
+    features.push(ns::PUSH);
     if is_pep_enabled(state) {
         identities.push(identity("pubsub", "pep"));
         let all = [PEP_COMPAT_FEATURES, pubsub::FEATURES, pubsub::PEP_FEATURES];
         features.extend(all.into_iter().flatten());
-        features.extend(vcard4::is_enabled(state).then_some(ns::VCARD4));
+        features.push(ns::VCARD4);
     }
     info(identities, &features)
 }

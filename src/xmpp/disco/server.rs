@@ -3,7 +3,6 @@
 use std::sync::OnceLock;
 
 use hearth_service::Service;
-use hearth_service::privacy::has_privacy_lists;
 use hearth_service::pubsub::access::is_pep_enabled;
 use hearth_service::stun_turn::relays;
 use hearth_state::State;
@@ -27,6 +26,7 @@ const SERVER_FEATURES: &[&str] = &[
     ns::PRIVATE,
     ns::COMMANDS,
     ns::BLOCKING,
+    ns::PRIVACY,
     ns::CARBONS,
     ns::CAPS,
     ns::OFFLINE,
@@ -37,13 +37,12 @@ const SERVER_FEATURES: &[&str] = &[
 /// The caps `node`, which identifies the software.
 pub(crate) const CAPS_NODE: &str = "urn:hearth:server";
 
-/// Which optional features are enabled. They depend on properties or on the store format.
-fn options(state: &State) -> [bool; 4] {
+/// Which optional features are enabled. They depend on properties.
+fn options(state: &State) -> [bool; 3] {
     [
         register::is_enabled(state),
         !relays(state).is_empty(),
         is_pep_enabled(state),
-        has_privacy_lists(state),
     ]
 }
 
@@ -52,7 +51,7 @@ pub(crate) fn server_info(state: &State) -> Element {
     info_with(options(state)).with_children(contact_addresses::form(state))
 }
 
-fn info_with([has_registration, has_relays, has_pep, has_privacy]: [bool; 4]) -> Element {
+fn info_with([has_registration, has_relays, has_pep]: [bool; 3]) -> Element {
     let mut identities = vec![identity("server", "im").with_attr("name", SOFTWARE_NAME)];
     let mut features = SERVER_FEATURES.to_vec();
     if has_registration {
@@ -60,9 +59,6 @@ fn info_with([has_registration, has_relays, has_pep, has_privacy]: [bool; 4]) ->
     }
     if has_relays {
         features.push(ns::EXTDISCO);
-    }
-    if has_privacy {
-        features.push(ns::PRIVACY);
     }
     if has_pep {
         // Older clients look for PEP on the server instead of on their account.
@@ -76,13 +72,13 @@ fn info_with([has_registration, has_relays, has_pep, has_privacy]: [bool; 4]) ->
 /// The `<c/>` element of the stream features.
 pub(crate) fn server_caps(service: &Service) -> Element {
     // Cached per combination of options, because every login needs one.
-    static VERSIONS: [OnceLock<String>; 16] = [const { OnceLock::new() }; 16];
+    static VERSIONS: [OnceLock<String>; 8] = [const { OnceLock::new() }; 8];
     let state = service.local();
     let options = options(&state);
-    let [a, b, c, d] = options.map(usize::from);
+    let [a, b, c] = options.map(usize::from);
     let version = match contact_addresses::form(&state) {
         Some(form) => version(&info_with(options).with_child(form)),
-        None => VERSIONS[8 * a + 4 * b + 2 * c + d]
+        None => VERSIONS[4 * a + 2 * b + c]
             .get_or_init(|| version(&info_with(options)))
             .clone(),
     };

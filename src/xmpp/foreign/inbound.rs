@@ -157,7 +157,7 @@ impl Inbox {
         }
 
         match sender.retract_in_chat(&mut stanza, Some(&to)).await {
-            Ok(()) => MessageOutcome::Logged(new_message(sender.service(), stanza, to, self.count)),
+            Ok(()) => MessageOutcome::Logged(new_message(stanza, to, self.count)),
             Err(error) => MessageOutcome::Done(error.reply_to(&stanza)),
         }
     }

@@ -13,8 +13,8 @@ pub(crate) use events::{
     bounce_message, deliver_message, deliver_offline_messages, error_reply, refusal_error,
 };
 use hearth_base::jid::{Domain, Jid};
+use hearth_service::ServiceError;
 use hearth_service::domains::DomainOwner;
-use hearth_service::{Service, ServiceError};
 use hearth_state::State;
 use hearth_state::messages::NewMessage;
 use hearth_state::sessions::{carbon_recipients, permitted, recipients};
@@ -60,7 +60,7 @@ impl Session {
 
         remove_forged(&mut stanza, &self.jid, self.service().domain());
         if self.goes_through_log(&stanza, &to, owner) {
-            return MessageOutcome::Logged(new_message(self.service(), stanza, to, number));
+            return MessageOutcome::Logged(new_message(stanza, to, number));
         }
         send_unstored(&self.server.router, &self.jid, to, stanza, number)
     }
@@ -104,9 +104,7 @@ pub(crate) fn send_unstored(
 ) -> MessageOutcome {
     match try_send_directly(router, from, &to, &stanza) {
         Ok(Unlogged::Handled) => MessageOutcome::Done(None),
-        Ok(Unlogged::MustBeRecorded) => {
-            MessageOutcome::Logged(new_message(&router.service, stanza, to, number))
-        }
+        Ok(Unlogged::MustBeRecorded) => MessageOutcome::Logged(new_message(stanza, to, number)),
         Err(error) => MessageOutcome::Done(error.reply_to(&stanza)),
     }
 }
@@ -191,13 +189,8 @@ fn send_to_user(
 
 /// A message as it enters the log. A groupchat message to another domain is in no archive and is not
 /// copied, because the room there reflects it. Nor do archives have a message that is logged only to be recorded.
-pub(crate) fn new_message(
-    service: &Service,
-    mut stanza: Element,
-    to: Jid,
-    number: u64,
-) -> NewMessage {
-    let mut handling = handling(&stanza, service);
+pub(crate) fn new_message(mut stanza: Element, to: Jid, number: u64) -> NewMessage {
+    let mut handling = handling(&stanza);
     if !must_be_stored(&stanza) {
         handling.is_transient = true;
         handling.is_private |= !handling.is_chat;

@@ -73,7 +73,7 @@ pub(crate) async fn send(
         // Marks the message as a MUC private message for the recipient's clients (§7.5).
         stanza.push(Element::new("x", ns::MUC_USER));
     }
-    MessageOutcome::Logged(new_message(sender, to, stanza, number, kind))
+    MessageOutcome::Logged(new_message(to, stanza, number, kind))
 }
 
 /// The kind of message that is proposed to the log. `None` if it bypasses the log, as a chat state does.
@@ -95,14 +95,8 @@ fn logged_kind(sender: &Sender, stanza: &Element, is_groupchat: bool) -> Option<
 }
 
 /// A message to a room or an occupant, as it enters the log.
-fn new_message(
-    sender: &Sender,
-    to: Jid,
-    mut stanza: Element,
-    number: u64,
-    kind: RoomMessageKind,
-) -> NewMessage {
-    let mut handling = handling(&stanza, sender.service());
+fn new_message(to: Jid, mut stanza: Element, number: u64, kind: RoomMessageKind) -> NewMessage {
+    let mut handling = handling(&stanza);
     handling.is_transient |= has_hint(&stanza, "no-store");
 
     stanza.remove_attr("from");

@@ -244,7 +244,7 @@ fn describe(sender: &Sender, state: &State, to: &Jid) -> Result<Element, StanzaE
         .unwrap_or(&address.room);
     let identity = identity("conference", "text").with_attr("name", name);
     let mut features = features(room);
-    features.extend(retraction::features(state));
+    features.extend(retraction::features());
     features.extend(has_vcards(state).then_some(ns::VCARD));
     // A hidden room tells its subject only to those who belong to it.
     let belongs = room.occupant(sender.serial).is_some()

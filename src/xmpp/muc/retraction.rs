@@ -3,8 +3,7 @@
 
 use hearth_base::jid::Jid;
 use hearth_service::ServiceError;
-use hearth_service::messages::retraction::{Conversation, Moderation, Moderator, has_tombstones};
-use hearth_state::State;
+use hearth_service::messages::retraction::{Conversation, Moderation, Moderator};
 use hearth_xml::Element;
 use hearth_xml::ns;
 
@@ -14,10 +13,9 @@ use crate::retraction::{self, is_retraction};
 use crate::sender::Sender;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
-pub(crate) fn features(state: &State) -> impl Iterator<Item = &'static str> + use<> {
-    let moderation = has_tombstones(state).then_some([ns::MODERATE, ns::MODERATE_0]);
-    let retraction = retraction::features(state).iter().copied();
-    retraction.chain(moderation.into_iter().flatten())
+pub(crate) fn features() -> impl Iterator<Item = &'static str> {
+    let retraction = retraction::FEATURES.iter().copied();
+    retraction.chain([ns::MODERATE, ns::MODERATE_0])
 }
 
 /// Rejects an occupant's message that imitates a moderation notice or a tombstone, and executes a
@@ -71,11 +69,6 @@ pub(crate) async fn moderate(
     let (stanza_id, reason) = parse(payload)?;
     let (service, address) = (sender.service(), address(to)?);
     let state = service.local();
-    if !has_tombstones(&state) {
-        let error = StanzaError::new(StanzaCondition::FeatureNotImplemented);
-        return Err(error
-            .with_text("moderation requires store format 3; finish the cluster's upgrade first"));
-    }
     let room = state.rooms.get(&address.service, &address.room);
     let room = room.ok_or(StanzaCondition::ItemNotFound)?;
     let moderator = room.moderator(sender.serial);

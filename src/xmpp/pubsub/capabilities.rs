@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use hearth_service::pubsub::is_pubsub_available;
 use hearth_service::rosters::visibility::watched;
 use hearth_xml::Element;
 use hearth_xml::ns;
@@ -34,9 +33,6 @@ impl Session {
         let Some((caps_key, query)) = advertised(presence) else {
             return;
         };
-        if !is_pubsub_available(&self.service().local()) {
-            return;
-        }
         let (own, stream) = (&self.jid.bare, self.client.stream);
         let known = self
             .server

@@ -114,7 +114,7 @@ impl Notifier {
             publisher,
             is_delayed: false,
         };
-        let is_view = vcard4::owner(state, address).is_some();
+        let is_view = vcard4::owner(address).is_some();
         let is_loaded_later = is_view || item.size > SHARED_PAYLOAD_MAX && node.config.persists;
         let written =
             std::cell::LazyCell::new(|| Arc::new(notification(None).write(&from, payload)));
@@ -262,8 +262,7 @@ impl Notifier {
                 client.outbox.push(outgoing.clone());
             }
         }
-        let profile =
-            vcard4::owner(state, address).and_then(|_| vcard4::shown_node(state, address));
+        let profile = vcard4::owner(address).and_then(|_| vcard4::shown_node(state, address));
         let newest = profile.as_ref().unwrap_or(node).items().last();
         let sends = how == Some(Subscription::Subscribed)
             && node.config.notifies

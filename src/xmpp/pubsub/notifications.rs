@@ -101,7 +101,7 @@ impl ItemNotification {
         // A profile is sent in its current form, so access must be checked against the current state.
         let is_readable =
             |node: Arc<Node>| admit(&state, domain, (address, &node), &to.bare).is_ok();
-        if vcard4::owner(&state, address).is_some()
+        if vcard4::owner(address).is_some()
             && !vcard4::shown_node(&state, address).is_some_and(is_readable)
         {
             return Ok(None);
@@ -178,7 +178,7 @@ pub(crate) fn items_since(
     let Some(node) = notifying_node(state, domain, address, client) else {
         return Vec::new();
     };
-    let is_profile = vcard4::owner(state, address).is_some();
+    let is_profile = vcard4::owner(address).is_some();
     let items = node
         .items()
         .iter()

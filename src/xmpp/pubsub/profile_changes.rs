@@ -34,7 +34,7 @@ impl Notifier {
         // A change to the stored item has its own notification.
         let is_notified = same_entry
             .any(|event| matches!(event, Event::PubSub(other) if other.address == address));
-        if is_photo || is_notified || !vcard4::is_enabled(state) || !state.users.contains(user) {
+        if is_photo || is_notified || !state.users.contains(user) {
             return;
         }
         let node = vcard4::shown_node(state, &address);

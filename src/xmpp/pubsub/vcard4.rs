@@ -17,7 +17,7 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 pub(crate) async fn handle_iq(iq: &PublicRequest<'_>, host: Host) -> IqResult {
     let (sender, vcard, is_set) = (iq.sender, iq.payload, iq.is_set);
     let (state, address) = (sender.service().local(), Address::new(host, NODE));
-    let user = vcard4::owner(&state, &address).ok_or(StanzaCondition::ServiceUnavailable)?;
+    let user = vcard4::owner(&address).ok_or(StanzaCondition::ServiceUnavailable)?;
     if !is_set {
         readable_node(sender, &state, &address)?;
         let profile = sender.service().profiles.vcard4(&state, user).await?;
@@ -54,7 +54,7 @@ async fn publish(
 impl NodeRequest<'_> {
     /// The user whose vCard4 node the request is about.
     pub(super) fn profile_owner(&self) -> Option<Localpart> {
-        vcard4::owner(&self.state, &self.address().ok()?).cloned()
+        vcard4::owner(&self.address().ok()?).cloned()
     }
 
     pub(super) async fn publish_vcard4(&self, owner: &Localpart) -> IqResult {

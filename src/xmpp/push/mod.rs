@@ -11,7 +11,6 @@ mod wake;
 use hearth_base::jid::{BareJid, Jid};
 use hearth_base::telemetry::LogRateLimit;
 use hearth_service::domains::{DomainOwner, Unroutable};
-use hearth_service::push::is_available;
 use hearth_state::messages::push::Target;
 use hearth_state::sessions::SessionRef;
 use hearth_xml::ns;
@@ -79,9 +78,6 @@ impl IqRequest<'_> {
 
     fn push_service(&self) -> Result<Jid, StanzaError> {
         self.require_target(&[IqTarget::Account, IqTarget::Server])?;
-        if !is_available(&self.session.service().local()) {
-            return Err(StanzaCondition::ServiceUnavailable.into());
-        }
         let jid = self.payload.attr("jid").filter(|_| self.is_set);
         let jid = Jid::parse(jid.ok_or(StanzaCondition::BadRequest)?);
         Ok(jid.map_err(|_| StanzaCondition::JidMalformed)?)

@@ -16,7 +16,7 @@ use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_base::xml::{EscapeContext, escape};
 use hearth_service::rosters::{self, EffectiveContact};
 use hearth_state::{Event, State};
-use hearth_xml::{Element, StanzaText, ns};
+use hearth_xml::{Element, ns};
 
 use self::cache::RosterCache;
 use super::delivery::PushId;
@@ -155,14 +155,4 @@ pub(crate) fn push_roster_item(
     for (_, client) in clients {
         client.outbox.push_update(&update, outgoing.clone());
     }
-}
-
-/// The contact of a roster push from the server.
-pub(crate) fn pushed_contact(stanza: &StanzaText) -> Option<BareJid> {
-    let iq = (stanza.name() == "iq").then(|| Element::stored(&stanza.to_document()))?;
-    let iq = iq
-        .ok()
-        .filter(|iq| iq.attr("type") == Some("set") && iq.attr("from").is_none())?;
-    let item = iq.child("query", ns::ROSTER)?.child("item", ns::ROSTER)?;
-    BareJid::parse(item.attr("jid")?).ok()
 }

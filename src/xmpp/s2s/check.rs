@@ -79,7 +79,7 @@ async fn try_steps(
         .connector
         .as_ref()
         .filter(|_| allowed != Err(Unroutable::FederationOff));
-    let waiting = "federation starts once every node has been upgraded";
+    let waiting = "federation is still starting; try again in a moment";
     let connector = connector.ok_or_else(|| DialError::new(Step::Configuration, waiting))?;
     steps.push(CheckedStep::passed(
         Step::Configuration,

@@ -43,10 +43,6 @@ pub(crate) fn reject_own_account(call: &Call, name: &Localpart, verb: &str) -> R
     }
 }
 
-fn may_appoint_with_limits(call: &Call) -> bool {
-    call.viewer.operator.has_administrator_role() && call.state.rules().limits_administrators()
-}
-
 fn administrator_field(call: &Call, name: &Localpart) -> Markup {
     let is_checked = match call.form.get("do") {
         "entrust" => call.form.has("administrator"),
@@ -72,7 +68,7 @@ pub(crate) fn of_user(call: &Call, name: &Localpart, user: &User) -> Markup {
         input type="hidden" name="name" value=(name);
         input type="hidden" name="tab" value="rights";
         (edit_conflict::version_field(call, &Item::User(name.clone()), current))
-        @if may_appoint_with_limits(call) { (administrator_field(call, name)) }
+        @if call.viewer.operator.has_administrator_role() { (administrator_field(call, name)) }
         (fields(call, user.permissions.as_deref().unwrap_or(&Permissions::default())))
         (call.button("main", "Save"))
     };

@@ -8,8 +8,7 @@ use crate::handlers::prelude::*;
 /// The kinds that a request names in `types`.
 ///
 /// # Errors
-/// 400 for an unknown type, 403 if the caller may not read it, 503 if the cluster's storage
-/// format does not support it yet.
+/// 400 for an unknown type, 403 if the caller may not read it.
 pub(super) fn requested_kinds(call: &Call, types: &str) -> Result<Vec<Kind>> {
     if types.is_empty() {
         return Ok(Vec::new());
@@ -18,15 +17,6 @@ pub(super) fn requested_kinds(call: &Call, types: &str) -> Result<Vec<Kind>> {
     let is_missing = |scope: &Scope| !caller.has_scope(*scope);
     if let Some(scope) = kinds.iter().map(|kind| kind.scope()).find(is_missing) {
         return Err(Forbidden.with(format!("{} lacks the scope {scope}", caller.name), ""));
-    }
-    let rules = call.service.local().rules();
-    if let Some(kind) = kinds.iter().find(|kind| !kind.is_reported(rules)) {
-        let reason = format!(
-            "The feed has {} events from storage format {} on, which is written once all nodes run a release that supports it",
-            kind.name(),
-            kind.first_format()
-        );
-        return Err(ServiceError::Temporary(reason).into());
     }
     Ok(kinds)
 }

@@ -2,7 +2,7 @@
 
 use hearth_base::telemetry::trace;
 use hearth_service::pagination::{
-    Cursor, CursorVersion, RowOrder, Sort, SortKey, SortedListId, SortedWindow, WindowBuilder,
+    Cursor, RowOrder, Sort, SortKey, SortedListId, SortedWindow, WindowBuilder,
 };
 
 use super::scanner::Scanner;
@@ -15,16 +15,14 @@ const UNCACHED_WINDOW_BYTES: usize = 1 << 20;
 pub(crate) async fn page(list: &ListView<'_>, sort: &Sort) -> Result<Page> {
     let cursor = list.request.cursor.as_ref();
     let abbreviated = cursor.filter(|cursor| cursor.is_abbreviated());
-    let order = RowOrder::new(sort, CursorVersion::of(&list.state, cursor, true));
-    let mut after = cursor
-        .map(|cursor| cursor.lower_bound(&order))
-        .unwrap_or_default();
+    let order = RowOrder::new(sort);
+    let mut after = cursor.map(Cursor::lower_bound).unwrap_or_default();
 
     let cache = &list.call.service.pagination.sort_cache;
     let id = list_id(list, &order);
     let from_window = |window: &SortedWindow| match abbreviated {
-        Some(cursor) => cut_page(list, &order, window, window.find(cursor, &after)?),
-        None => cut_page(list, &order, window, &after),
+        Some(cursor) => cut_page(list, window, window.find(cursor, &after)?),
+        None => cut_page(list, window, &after),
     };
     // A first page is always sorted anew: some lists have live values that are not in the state.
     if cursor.is_some()
@@ -40,7 +38,7 @@ pub(crate) async fn page(list: &ListView<'_>, sort: &Sort) -> Result<Page> {
     }
 
     let window = build_window(list, &order, after.clone()).await?;
-    let page = cut_page(list, &order, &window, &after).ok_or_else(|| internal_error(list))?;
+    let page = cut_page(list, &window, &after).ok_or_else(|| internal_error(list))?;
     if list.is_pinned && page.next.is_some() {
         cache.insert(id, window);
     }
@@ -48,17 +46,12 @@ pub(crate) async fn page(list: &ListView<'_>, sort: &Sort) -> Result<Page> {
 }
 
 /// The page that follows the sort key `after`, if the window holds it.
-fn cut_page(
-    list: &ListView,
-    order: &RowOrder,
-    window: &SortedWindow,
-    after: &[u8],
-) -> Option<Page> {
+fn cut_page(list: &ListView, window: &SortedWindow, after: &[u8]) -> Option<Page> {
     let (body, last) = window.page(after, list.request.limit)?;
     Some(Page {
         content_type: window.envelope.content_type,
         body,
-        next: last.map(|last| Cursor::after_sort_key(&last, order)),
+        next: last.map(|last| Cursor::after_sort_key(&last)),
     })
 }
 

@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use hearth_service::pagination::{Cursor, CursorVersion, PageBody};
+use hearth_service::pagination::{Cursor, PageBody};
 
 use super::scanner::Scanner;
 use super::{ListView, Page};
@@ -45,11 +45,10 @@ pub(crate) async fn page(list: &ListView<'_>, cursor: Option<&Cursor>) -> Result
     });
     let has_more = scan.await || is_partial;
 
-    let version = CursorVersion::of(&list.state, cursor, false);
     Ok(Page {
         content_type: envelope.content_type,
         body: body.finish(),
-        next: has_more.then(|| Cursor::after_key(&last_key, version)),
+        next: has_more.then(|| Cursor::after_key(&last_key)),
     })
 }
 

@@ -211,10 +211,7 @@ impl SyncRun<'_> {
         let users = present_users(&state).count() as u64;
 
         let is_completed = self.summary.held.is_empty() && !self.caller.is_dry_run();
-        if !is_completed
-            || !state.rules().records_completed_syncs()
-            || state.nodes.synced_users() == Some(users)
-        {
+        if !is_completed || state.nodes.synced_users() == Some(users) {
             return Ok(());
         }
         let record = Command::Nodes(nodes::Command::RecordSync(users));

@@ -133,7 +133,7 @@ impl Drafter<'_> {
         let rules = Vec::from_iter(list.iter().map(|one| describe(&one.rule, backend.domain())));
         let text =
             AuditText::with_details("replaced the communication rules", truncated_list(&rules));
-        let mut request = Request::audited(
+        let request = Request::audited(
             &self.drafting,
             text,
             Command::CommunicationRules(Rules::Patch(edits)),
@@ -141,11 +141,9 @@ impl Drafter<'_> {
 
         // The positions are valid only for this list.
         let item = Item::CommunicationRules;
-        if item.is_supported_in(state) {
-            let tag = state.tag(&backend.tag_key(), &item);
-            request = request.only_if(Precondition::unchanged(backend.tag_key(), item, tag));
-        }
-        backend.execute(request).await
+        let tag = state.tag(&backend.tag_key(), &item);
+        let unchanged = Precondition::unchanged(backend.tag_key(), item, tag);
+        backend.execute(request.only_if(unchanged)).await
     }
 }
 

@@ -12,11 +12,11 @@ use std::io;
 
 use hearth_base::jid::{BareJid, Jid};
 use hearth_base::telemetry::trace;
+use hearth_state::Command;
 use hearth_state::messages::{
     self, ModerationNotice, Removal, Retraction, RoomRetraction, Tombstone,
 };
 use hearth_state::rooms::Address;
-use hearth_state::{Command, State};
 use hearth_xml::{Element, StanzaText};
 use tokio::sync::Semaphore;
 
@@ -82,11 +82,6 @@ impl From<io::Error> for RetractionError {
     fn from(error: io::Error) -> Self {
         ServiceError::from(ArchiveError::from(error)).into()
     }
-}
-
-/// Whether the cluster writes a format that has tombstones.
-pub fn has_tombstones(state: &State) -> bool {
-    state.rules().has_tombstones()
 }
 
 impl MessageManager {

@@ -7,26 +7,23 @@ use hearth_base::jid::Localpart;
 use hearth_base::worker::{Next, Worker};
 
 use super::write::{editable_legacy, legacy_write};
-use super::{is_enabled, is_read_only, merge, owner, parse_item};
+use super::{is_read_only, merge, owner, parse_item};
 use crate::ServiceError;
 use crate::backend::Request;
 use crate::profiles::ProfileManager;
 
-/// How often the leader checks whether the cluster writes format 3.
-const POLL_INTERVAL: Duration = Duration::from_secs(2);
+/// The delay before a migration that has failed is repeated.
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Starts the worker. It is idempotent: a later leader finds nothing to write.
 pub(crate) fn start_migration(manager: &Arc<ProfileManager>) {
-    let worker = Worker::leader_only("vcard4-migration").every(POLL_INTERVAL);
+    let worker = Worker::leader_only("vcard4-migration").every(RETRY_INTERVAL);
     manager
         .backend
         .spawn_worker(worker, manager, |manager| async move {
-            if !is_enabled(&manager.backend.local()) {
-                return Ok(Next::Skipped);
-            }
             let state = manager.backend.read().await?;
             let nodes = state.pubsub.iter();
-            let owners = nodes.filter_map(|(address, _)| owner(&state, address));
+            let owners = nodes.filter_map(|(address, _)| owner(address));
             let owners: Vec<Localpart> = owners.cloned().collect();
             drop(state);
             for user in owners {

@@ -33,20 +33,14 @@ pub const ITEM_ID: &str = "current";
 /// Like vcard-temp, the node is public until its owner restricts it.
 pub const DEFAULT_ACCESS: Setting = Setting::Access(AccessModel::Open);
 
-/// Whether the two formats are one profile. Older releases would show the fields of a restricted node
-/// to everybody as vcard-temp, so the node stays a plain PEP node while one of them can be a member.
-pub fn is_enabled(state: &State) -> bool {
-    state.rules().merges_vcard_formats()
-}
-
 pub fn address(user: &Localpart) -> Address {
     Address::of_account(user, NODE)
 }
 
 /// The user whose profile this node shows, if it is such a node.
-pub fn owner<'a>(state: &State, address: &'a Address) -> Option<&'a Localpart> {
+pub fn owner(address: &Address) -> Option<&Localpart> {
     match &address.host {
-        Host::Account(user) if *address.node == *NODE && is_enabled(state) => Some(user),
+        Host::Account(user) if *address.node == *NODE => Some(user),
         _ => None,
     }
 }
@@ -67,7 +61,7 @@ pub fn node_or_default(state: &State, address: &Address) -> Node {
 /// placeholder item, whose number is 0. [`ProfileManager::shown_items`] provides the payload.
 pub fn shown_node(state: &State, address: &Address) -> Option<Arc<Node>> {
     let stored = state.pubsub.get(address);
-    let has_legacy = owner(state, address).is_some_and(|user| state.vcards.get(user).is_some());
+    let has_legacy = owner(address).is_some_and(|user| state.vcards.get(user).is_some());
     if !has_legacy || stored.is_some_and(|node| !node.items().is_empty()) {
         return stored.cloned();
     }
@@ -94,7 +88,7 @@ pub(crate) fn shows_legacy(
 ) -> bool {
     let address = address(user);
     let node = state.pubsub.get(&address);
-    let node = node.filter(|_| is_enabled(state) && !is_read_only(state, user));
+    let node = node.filter(|_| !is_read_only(state, user));
     node.is_none_or(|node| admit(state, domain, (&address, node), requester).is_ok())
 }
 
@@ -127,10 +121,7 @@ impl ProfileManager {
         state: &State,
         user: &Localpart,
     ) -> Result<Option<Published>, ServiceError> {
-        let node = state
-            .pubsub
-            .get(&address(user))
-            .filter(|_| is_enabled(state));
+        let node = state.pubsub.get(&address(user));
         let item = node.and_then(|node| node.items().last());
         let items = item.into_iter().cloned().collect();
         Ok(self.pubsub.read_payloads(items).await?.pop())
@@ -172,7 +163,7 @@ impl ProfileManager {
         if let (Host::Account(user), BOOKMARKS) = (&address.host, &*address.node) {
             return self.bookmarks(state, user).read(items).await;
         }
-        let Some(user) = owner(state, address) else {
+        let Some(user) = owner(address) else {
             return self.pubsub.read_payloads(items).await;
         };
         let profile = self.vcard4(state, user).await?;

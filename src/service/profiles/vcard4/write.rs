@@ -11,9 +11,7 @@ use hearth_state::vcards::{Command as Vcard, SplitVcard};
 use hearth_state::{Command, Refusal, State};
 use hearth_xml::Element;
 
-use super::{
-    DEFAULT_ACCESS, NODE, address, is_enabled, is_read_only, merge, parse_item, parse_legacy,
-};
+use super::{DEFAULT_ACCESS, NODE, address, is_read_only, merge, parse_item, parse_legacy};
 use crate::backend::Request;
 use crate::profiles::ProfileManager;
 use crate::profiles::photo;
@@ -27,7 +25,7 @@ const ATTEMPTS: usize = 5;
 /// Extends a vcard-temp write to the stored vCard4 item: fields that it removes or replaces are
 /// removed from the item too, and a deletion empties the node.
 pub(crate) fn prune_item(state: &State, stored: Option<&Published>, write: &mut SplitVcard) {
-    let (Some(stored), true) = (stored, is_enabled(state)) else {
+    let Some(stored) = stored else {
         return;
     };
     let node = state.pubsub.get(&address(&write.username));

@@ -115,10 +115,7 @@ impl UserManager {
             return Err(Refusal::AdministratorsOnly.into());
         }
 
-        // An empty erasure is refused while nodes run an old release, so this fails before anything
-        // changes.
-        self.erase_messages(caller, Vec::new()).await?;
-        // Likewise, a dry run fails early if the account cannot be deleted.
+        // A dry run fails before anything changes if the account cannot be deleted.
         let dry_run = caller
             .nth(1)
             .into_dry_run(&*self.backend.read_for(caller).await?);
@@ -145,12 +142,10 @@ impl UserManager {
             found.published = 0;
         }
 
-        if state.rules().seals_personal_details() {
-            let erase = Command::Audit(Audit::EraseDetails(username.clone()));
-            self.backend
-                .execute(Request::privileged(caller, erase))
-                .await?;
-        }
+        let erase = Command::Audit(Audit::EraseDetails(username.clone()));
+        self.backend
+            .execute(Request::privileged(caller, erase))
+            .await?;
         self.erase_files(caller, &state, &username).await?;
 
         let erase = async |batch| {

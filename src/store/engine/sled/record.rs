@@ -17,7 +17,6 @@ use std::io;
 use std::ops::Range;
 
 use bytes::{Buf, BufMut, Bytes};
-use hearth_state::{FormatRules, encoding};
 
 use crate::engine::{Keyspace, damaged};
 
@@ -130,7 +129,7 @@ pub(super) fn encode_block(key: &[u8], values: &[Option<Bytes>]) -> io::Result<V
         record.put_slice(value);
     }
     let body = &record[1..];
-    if body.len() <= MAX_RECORD && is_compressible(key, values) {
+    if body.len() <= MAX_RECORD && is_compressible(key) {
         let compressed = lz4_flex::block::compress(body);
         if compressed.len() < body.len() {
             return Ok(encode(key, KIND_COMPRESSED_BLOCK, &compressed));
@@ -140,13 +139,9 @@ pub(super) fn encode_block(key: &[u8], values: &[Option<Bytes>]) -> io::Result<V
 }
 
 /// Only the archive is compressed: it is large, and sled reads a whole leaf for each message of a
-/// search. Messages of an older format stay as they are, so that a downgrade remains possible.
-fn is_compressible(key: &[u8], values: &[Option<Bytes>]) -> bool {
-    let is_new = |value: &Bytes| {
-        encoding::format_of(value)
-            .is_some_and(|format| FormatRules::of(format).compresses_archive())
-    };
-    key.first() == Some(&(Keyspace::Archive as u8)) && values.iter().flatten().any(is_new)
+/// search.
+fn is_compressible(key: &[u8]) -> bool {
+    key.first() == Some(&(Keyspace::Archive as u8))
 }
 
 fn encode(key: &[u8], kind: u8, body: &[u8]) -> Vec<u8> {
@@ -280,18 +275,16 @@ mod tests {
     }
 
     #[test]
-    fn only_archived_messages_from_format_3_on_are_compressed() {
-        for (space, format, kind) in [
-            (Keyspace::Archive, 3, KIND_COMPRESSED_BLOCK),
-            (Keyspace::Archive, 4, KIND_COMPRESSED_BLOCK),
-            (Keyspace::Archive, 2, KIND_BLOCK),
-            (Keyspace::Log, 3, KIND_BLOCK),
+    fn only_archived_messages_are_compressed() {
+        for (space, kind) in [
+            (Keyspace::Archive, KIND_COMPRESSED_BLOCK),
+            (Keyspace::Log, KIND_BLOCK),
         ] {
             let key = record_key(space, 7);
-            let value = Some(Bytes::from(vec![format; 2000]));
+            let value = Some(Bytes::from(vec![3; 2000]));
             let values = vec![value.clone(), None, value];
             let stored = encode_block(&key, &values).unwrap();
-            assert_eq!(stored[0], kind, "{space:?}, format {format}");
+            assert_eq!(stored[0], kind, "{space:?}");
             assert_eq!(decode(&key, &stored).unwrap(), Record::Block(values));
         }
     }

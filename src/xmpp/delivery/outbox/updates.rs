@@ -43,6 +43,7 @@ pub(crate) enum Amount {
     Preceding(usize),
     /// A chunk, in the client's time slot. If it is up to date, a chunk of its next list.
     Chunk,
+    #[cfg(test)]
     All,
 }
 
@@ -289,6 +290,7 @@ impl Outbox {
         let limit = match amount {
             Amount::Preceding(_) if queue.may_be_overtaken() => 0,
             Amount::Preceding(limit) => limit,
+            #[cfg(test)]
             Amount::All => usize::MAX,
             Amount::Chunk => {
                 queue.pacing.turn = None;

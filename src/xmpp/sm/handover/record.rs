@@ -2,19 +2,16 @@
 
 use std::sync::atomic::Ordering;
 
-use hearth_base::formats::{self, Since};
+use hearth_base::formats;
 use hearth_base::jid::Jid;
-use hearth_state::FormatRules;
 use hearth_xml::{StreamCondition, StreamError};
 use serde::{Deserialize, Serialize};
 
 use super::parts::BYTES_MAX;
 use super::texts::SharedTexts;
-use crate::catch_up::Topic;
 use crate::catch_up::position::PositionRecord;
-use crate::delivery::outbox::{Amount, Item, Outgoing};
+use crate::delivery::outbox::{Item, Outgoing};
 use crate::pubsub::interest::Interest;
-use crate::roster::pushed_contact;
 use crate::session::Session;
 use crate::session::clients::Client;
 use crate::session::progress::InFlight;
@@ -38,7 +35,6 @@ pub(crate) struct HandoverRecord {
     pub interest: Option<Interest>,
     /// The senders of directed presence to the client.
     pub directed_senders: Vec<Jid>,
-    #[serde(with = "Since::<5>")]
     position: PositionRecord,
 }
 
@@ -83,18 +79,12 @@ impl HandoverRecord {
     pub(crate) async fn pack(
         session: &Session,
         progress: &mut InFlight,
-        format: u8,
     ) -> Result<Self, StreamError> {
         let client = &session.client;
         let mut position = PositionRecord::default();
-        if FormatRules::of(format).hands_over_positions() {
-            client
-                .outbox
-                .edit_position(|own| position = own.take_record());
-        } else {
-            // This format has no position, so what the client has not seen travels as stanzas.
-            session.fill_backlog(progress, Amount::All);
-        }
+        client
+            .outbox
+            .edit_position(|own| position = own.take_record());
         let queued = take_queued_items(session, progress).await?;
 
         let handled = progress.handled();
@@ -128,11 +118,7 @@ impl HandoverRecord {
     }
 
     /// Restores the session's state on the new node.
-    pub(crate) fn unpack(
-        mut self,
-        client: &Client,
-        texts: &SharedTexts,
-    ) -> (InFlight, PositionRecord) {
+    pub(crate) fn unpack(self, client: &Client, texts: &SharedTexts) -> (InFlight, PositionRecord) {
         client.confirm(self.confirmed);
         client.has_roster.store(self.has_roster, Ordering::SeqCst);
         client
@@ -153,17 +139,6 @@ impl HandoverRecord {
             QueuedItem::Stanza(one) => Item::Stanza(one.restore(texts)),
             QueuedItem::History(messages) => Item::History(messages),
             QueuedItem::Offline(messages) => Item::Offline(messages),
-        });
-        // A record without a position can have more roster pushes than a detached session holds,
-        // so they become topics of the position.
-        let queued = queued.filter(|item| {
-            let Some(contact) = item.stanza().and_then(|stanza| pushed_contact(stanza)) else {
-                return true;
-            };
-            self.position
-                .topics
-                .push((Topic::RosterItem(contact), true));
-            false
         });
         progress.backlog.push_back(queued.collect());
         (progress, self.position)

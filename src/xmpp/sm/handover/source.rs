@@ -32,9 +32,6 @@ const MAX_OFFERS: usize = 3;
 /// The nodes that can take over sessions from this one.
 pub(crate) fn handover_candidates(service: &Service) -> Vec<Uuid> {
     let state = service.local();
-    if !state.rules().hands_over_sessions() {
-        return Vec::new();
-    }
     let nodes = state.nodes.iter().map(|member| member.node);
     nodes.filter(|node| *node != service.own_node()).collect()
 }
@@ -136,8 +133,7 @@ impl Session {
 
     /// Sends the record in chunks. `None` unless the new node confirms that it has arrived.
     async fn send_to(&self, departure: &Departure, progress: &mut InFlight) -> Option<()> {
-        let format = self.service().local().nodes.format();
-        let mut record = HandoverRecord::pack(self, progress, format).await.ok()?;
+        let mut record = HandoverRecord::pack(self, progress).await.ok()?;
         let server = &self.server;
         let interest = progress.interest.take();
         record.interest = interest.or_else(|| departure.interest.clone());
@@ -145,7 +141,7 @@ impl Session {
         record
             .directed_senders
             .extend(departure.directed_senders.iter().cloned());
-        let encoded = record.encode(format)?;
+        let encoded = record.encode(self.service().local().nodes.format())?;
 
         let stream = self.client.stream;
         let arrival = server.handovers.arrival(stream);
