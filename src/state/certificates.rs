@@ -10,7 +10,7 @@ use hearth_base::formats::Since;
 use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
-use super::{Collection, Context, Item, Output, ReadSet, Records, Refusal};
+use super::{Collection, Context, Item, Output, Records, Refusal, State};
 
 /// A certificate chain and its private key.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,7 +67,7 @@ impl Collection for Certificates {
         }
     }
 
-    fn execute(&mut self, cx: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
+    fn execute(&mut self, cx: &Context, command: Command, _: &State) -> Result<Output, Refusal> {
         match command {
             Command::Set(pem) if self.is_installed(&pem) => {}
             Command::Set(pem) => self.installed = Some(Arc::new(Installed { pem, at: cx.at })),

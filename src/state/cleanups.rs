@@ -12,9 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
 use super::issuer::KeyId;
-use super::{
-    Collection, Context, Effect, Lookup, LookupResult, Output, ReadSet, Records, Refusal, users,
-};
+use super::{Collection, Context, Effect, Output, Records, Refusal, State, users};
 
 /// How many references to a deleted account one collection removes in one entry.
 pub(crate) const CLEANUP_SLICE_SIZE: usize = 500;
@@ -136,14 +134,10 @@ fn new_names(command: &super::Command) -> Vec<&Localpart> {
     }
 }
 
-pub(super) fn lookup(command: &super::Command) -> Option<Lookup> {
-    (!new_names(command).is_empty()).then_some(Lookup::PendingCleanups)
-}
-
 /// Refuses to reuse the name of an account that still has data.
-pub(super) fn check(command: &super::Command, reads: &ReadSet) -> Result<(), Refusal> {
+pub(super) fn check(command: &super::Command, state: &State) -> Result<(), Refusal> {
     let mut names = new_names(command).into_iter();
-    match names.find(|name| reads.is_cleanup_pending(name)) {
+    match names.find(|name| state.cleanups.pending.contains(*name)) {
         Some(name) => Err(Refusal::CleanupPending(name.to_string())),
         None => Ok(()),
     }
@@ -152,14 +146,7 @@ pub(super) fn check(command: &super::Command, reads: &ReadSet) -> Result<(), Ref
 impl Collection for Cleanups {
     type Command = Command;
 
-    fn lookup(&self, lookup: &Lookup) -> LookupResult {
-        match lookup {
-            Lookup::PendingCleanups => LookupResult::Names(self.pending.clone()),
-            _ => LookupResult::Unknown,
-        }
-    }
-
-    fn execute(&mut self, _: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
+    fn execute(&mut self, _: &Context, command: Command, _: &State) -> Result<Output, Refusal> {
         let effect = match command {
             Command::Continue(account) => {
                 self.pending.remove(&account).map(Effect::CleanupContinued)

@@ -7,7 +7,7 @@ use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
 use crate::sessions::SessionRef;
-use crate::{Exceeded, ReadSet, Refusal};
+use crate::{Exceeded, Refusal, State};
 
 pub(crate) const MAX_PER_SESSION: usize = 256;
 /// The limit on the size of all recipients of one component, or of all other servers, in bytes.
@@ -69,12 +69,11 @@ impl DirectedPresence {
         recipients.is_some_and(|(_, all)| all.contains(&directed.to))
     }
 
-    /// Adds a recipient within the limits. The command must have looked the session up.
-    pub(super) fn add_checked(&mut self, new: Directed, reads: &ReadSet) -> Result<(), Refusal> {
+    /// Adds a recipient within the limits.
+    pub(super) fn add_checked(&mut self, new: Directed, state: &State) -> Result<(), Refusal> {
         let SessionRef { jid, serial } = &new.session;
-        if reads.session(jid).is_none_or(|one| one.serial != *serial) {
-            return Err(Refusal::SessionNotFound(jid.to_string()));
-        }
+        state.sessions.current(jid, *serial)?;
+
         let count = self.of(*serial).map_or(0, |(_, all)| all.len());
         if count >= MAX_PER_SESSION || self.bytes >= MAX_BYTES {
             return Err(Refusal::TooMany(Exceeded::DirectedPresence));

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::changes::{ChangeKind, ItemChange, Kind, TrackedMap};
 use super::encoding::{self, DecodeError};
 use super::undeletions::{Digest, Tombstone};
-use super::{Collection, Context, Effect, Lookup, LookupResult, Output, ReadSet, Records, Refusal};
+use super::{Collection, Context, Effect, Output, Records, Refusal, State};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
@@ -90,28 +90,15 @@ impl Lockouts {
 impl Collection for Lockouts {
     type Command = Command;
 
-    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
-        let (Command::Lock(name) | Command::Unlock(name)) = command;
-        vec![Lookup::User(name.clone())]
-    }
-
-    fn lookup(&self, lookup: &Lookup) -> LookupResult {
-        match lookup {
-            Lookup::IsLocked(name) => LookupResult::Is(self.locks.contains_key(name)),
-            _ => LookupResult::Unknown,
-        }
-    }
-
     fn execute(
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         let (Command::Lock(name) | Command::Unlock(name)) = &command;
-        if reads.user(name).is_none() {
-            return Err(Refusal::UserNotFound(name.to_string()));
-        }
+        state.users.check_exists(name)?;
+
         match command {
             Command::Lock(name) => Ok(self.lock(cx, name, LockHolder::Administrator)),
             Command::Unlock(name) => {

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
 use super::pubsub::{Host, Split};
-use super::{Collection, Context, Effect, Exceeded, Lookup, Output, ReadSet, Records, Refusal};
+use super::{Collection, Context, Effect, Exceeded, Output, Records, Refusal, State};
 
 /// The maximum number of elements per user.
 pub(crate) const MAX_ELEMENTS_PER_USER: usize = 100;
@@ -122,23 +122,11 @@ impl Private {
 impl Collection for Private {
     type Command = Command;
 
-    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
-        let (Command::Set { username, .. } | Command::SetWithItems(SplitElement { username, .. })) =
-            command;
-        vec![Lookup::User(username.clone())]
-    }
-
-    fn execute(
-        &mut self,
-        _: &Context,
-        command: Command,
-        reads: &ReadSet,
-    ) -> Result<Output, Refusal> {
+    fn execute(&mut self, _: &Context, command: Command, state: &State) -> Result<Output, Refusal> {
         let (Command::Set { username, .. } | Command::SetWithItems(SplitElement { username, .. })) =
             &command;
-        if reads.user(username).is_none() {
-            return Err(Refusal::UserNotFound(username.to_string()));
-        }
+        state.users.check_exists(username)?;
+
         match command {
             Command::Set {
                 username,

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
 use super::pubsub::{Host, Split};
-use super::{Collection, Context, Effect, Event, Item, Lookup, Output, ReadSet, Records, Refusal};
+use super::{Collection, Context, Effect, Event, Item, Output, Records, Refusal, State};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
@@ -111,15 +111,6 @@ impl Vcards {
 impl Collection for Vcards {
     type Command = Command;
 
-    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
-        match command {
-            Command::Set { username, .. } | Command::SetWithItems(SplitVcard { username, .. }) => {
-                vec![Lookup::User(username.clone())]
-            }
-            Command::Delete(_) => Vec::new(),
-        }
-    }
-
     fn content(&self, item: &Item) -> Option<Vec<u8>> {
         match item {
             Item::Vcard(owner) => match (self.get(owner), self.photo(owner)) {
@@ -131,15 +122,10 @@ impl Collection for Vcards {
         }
     }
 
-    fn execute(
-        &mut self,
-        _: &Context,
-        command: Command,
-        reads: &ReadSet,
-    ) -> Result<Output, Refusal> {
+    fn execute(&mut self, _: &Context, command: Command, state: &State) -> Result<Output, Refusal> {
         match command {
             Command::Set { username, .. } | Command::SetWithItems(SplitVcard { username, .. })
-                if reads.user(&username).is_none() =>
+                if !state.users.contains(&username) =>
             {
                 Err(Refusal::UserNotFound(username.to_string()))
             }

@@ -29,7 +29,7 @@ use super::tables::KeyRanges;
 use super::undeletions::{Journal, journal};
 use super::util::text::truncate;
 use super::{
-    Collection, Context, Effect, FormatRules, Output, ReadSet, Records, Refusal, Table, TablePut,
+    Collection, Context, Effect, FormatRules, Output, Records, Refusal, State, Table, TablePut,
 };
 
 /// The longest summary, in characters. A longer one is truncated and ends in `...`.
@@ -336,7 +336,7 @@ impl Audit {
 impl Collection for Audit {
     type Command = Command;
 
-    fn execute(&mut self, cx: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
+    fn execute(&mut self, cx: &Context, command: Command, _: &State) -> Result<Output, Refusal> {
         match command {
             Command::WriteEntry => {}
             Command::Expire(upto) => self.expire(upto),

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::{Entry, KeyBytes};
 use crate::changes::Kind;
 use crate::rooms::Address;
-use crate::{Effect, Lookup, Output, ReadSet};
+use crate::{Effect, Output, State};
 
 /// An entry about more subjects than this names none, and is found by its text.
 pub(crate) const MAX_SUBJECTS: usize = 10_000;
@@ -54,19 +54,12 @@ impl Subject {
         items.chain(users.filter_map(|jid| jid.local_user(own).map(Self::Account)))
     }
 
-    pub(crate) fn lookup(&self) -> Lookup {
-        match self {
-            Self::Account(name) => Lookup::User(name.clone()),
-            Self::Room { address, .. } => Lookup::Room(address.clone()),
-        }
-    }
-
     /// What the subject is after the change. A name without an account is none, or a later account would inherit the entry.
-    pub(crate) fn identified(self, reads: &ReadSet) -> Option<Self> {
+    pub(crate) fn identified(self, state: &State) -> Option<Self> {
         match self {
-            Self::Account(name) => reads.user(&name).map(|_| Self::Account(name)),
+            Self::Account(name) => state.users.contains(&name).then_some(Self::Account(name)),
             Self::Room { address, .. } => Some(Self::Room {
-                since: reads.room(&address).map(|room| room.since),
+                since: state.rooms.at(&address).map(|room| room.since),
                 address,
             }),
         }

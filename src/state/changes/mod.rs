@@ -20,7 +20,7 @@ pub(crate) use touch::{KeyDiff, diff_maps, item_changes, merge_changes};
 pub(crate) use tracked_map::{PreviousValues, TrackedMap};
 
 use super::encoding::{self, DecodeError};
-use super::{Collection, Context, Effect, Output, ReadSet, Records, Refusal, Table, TablePut};
+use super::{Collection, Context, Effect, Output, Records, Refusal, State, Table, TablePut};
 
 /// The maximum number of items in one feed entry. A log entry that changes more gets several.
 const MAX_ITEMS_PER_ENTRY: usize = 256;
@@ -139,7 +139,7 @@ impl Changes {
 impl Collection for Changes {
     type Command = Command;
 
-    fn execute(&mut self, _: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
+    fn execute(&mut self, _: &Context, command: Command, _: &State) -> Result<Output, Refusal> {
         let Command::Expire(upto) = command;
         if self.keys().contains(&upto.number) {
             self.expired = upto;

@@ -44,7 +44,7 @@ impl Token {
 }
 
 impl Devices {
-    pub(super) fn is_token_valid(
+    pub(crate) fn is_token_valid(
         &self,
         username: &str,
         id: Uuid,

@@ -21,9 +21,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::encoding::{self, DecodeError};
-use super::{
-    Collection, Context, Effect, Lookup, LookupResult, Output, ReadSet, Records, Refusal, Reply,
-};
+use super::{Collection, Context, Effect, Output, Records, Refusal, Reply, State};
 use crate::limit::Limit;
 
 /// The maximum number of devices per account. A new one then evicts the least recently used.
@@ -172,28 +170,14 @@ impl Devices {
 impl Collection for Devices {
     type Command = Command;
 
-    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
-        vec![Lookup::User(command.user().clone())]
-    }
-
-    fn lookup(&self, lookup: &Lookup) -> LookupResult {
-        match lookup {
-            Lookup::IsTokenValid(user, device, presented) => {
-                LookupResult::Is(self.is_token_valid(user, *device, presented))
-            }
-            _ => LookupResult::Unknown,
-        }
-    }
-
     fn execute(
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
-        if reads.user(command.user()).is_none() {
-            return Err(Refusal::UserNotFound(command.user().to_string()));
-        }
+        state.users.check_exists(command.user())?;
+
         match command {
             Command::LogIn(SessionlessLogin {
                 user,

@@ -20,7 +20,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use super::encoding::{self, DecodeError};
 use super::util::multimap::MultiMap;
-use super::{Collection, Context, Effect, Lookup, Output, ReadSet, Records, Refusal, Reply};
+use super::{Collection, Context, Effect, Output, Records, Refusal, Reply, State};
 use crate::undeletions::{Change, Digest, FILE_NUMBER_LABEL, Object};
 
 /// The random part of a file's URL. Anyone who knows it can read the file, so it is never logged.
@@ -357,29 +357,20 @@ impl Files {
 impl Collection for Files {
     type Command = Command;
 
-    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
-        match command {
-            Command::Add(Upload { file, .. }) => {
-                let user = file.owner.user().into_iter();
-                user.flat_map(|name| [Lookup::User(name.clone()), Lookup::IsLocked(name.clone())])
-                    .collect()
-            }
-            Command::Remove(_) | Command::Delete(_) => Vec::new(),
-        }
-    }
-
     fn execute(
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         match command {
             Command::Add(upload) => match upload.file.owner.user() {
-                Some(name) if reads.user(name).is_none() => {
+                Some(name) if !state.users.contains(name) => {
                     Err(Refusal::UserNotFound(name.to_string()))
                 }
-                Some(name) if reads.is_locked(name) => Err(Refusal::UserLocked(name.to_string())),
+                Some(name) if state.lockouts.contains(name) => {
+                    Err(Refusal::UserLocked(name.to_string()))
+                }
                 _ => self.add(cx, upload).map(|()| Output::default()),
             },
             Command::Delete(number) => {

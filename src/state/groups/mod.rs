@@ -42,9 +42,7 @@ use super::changes::{ItemChange, Kind, TrackedMap, diff_maps, item_changes};
 use super::diff::Values;
 use super::encoding::{self, DecodeError};
 use super::util::prefix_scan::prefix_scan;
-use super::{
-    Collection, Context, Effect, Item, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
-};
+use super::{Collection, Context, Effect, Item, Output, Records, Refusal, State};
 
 /// The maximum number of users or groups listed in one audit log value.
 const MAX_AUDITED_NAMES: usize = 20;
@@ -231,6 +229,13 @@ impl Groups {
         self.by_name.contains_key(name)
     }
 
+    pub(crate) fn check_exists(&self, name: &str) -> Result<(), Refusal> {
+        if !self.contains(name) {
+            return Err(Refusal::GroupNotFound(name.to_owned()));
+        }
+        Ok(())
+    }
+
     /// The sorted names of the groups that differ from `name` at most in letter case and surrounding spaces.
     pub fn spellings(&self, name: &str) -> Vec<Arc<str>> {
         self.index.spellings(name)
@@ -294,27 +299,6 @@ fn record<'g>((name, group): (&Arc<str>, &'g Arc<Group>)) -> impl Serialize + us
 impl Collection for Groups {
     type Command = Command;
 
-    fn lookup(&self, lookup: &Lookup) -> LookupResult {
-        match lookup {
-            Lookup::Group(name) | Lookup::GroupRecipients { group: name, .. } => {
-                LookupResult::Group(self.get(name).cloned())
-            }
-            Lookup::AllGroups => LookupResult::AllGroups(Box::new(self.clone())),
-            Lookup::GroupsOf(jid) => {
-                let entry = |name| self.by_name.get_key_value(name);
-                let entries = self.of(jid).filter_map(entry);
-                LookupResult::Groups(
-                    entries
-                        .map(|(name, group)| (name.clone(), group.clone()))
-                        .collect(),
-                )
-            }
-            Lookup::Shared { user, other } => LookupResult::Ties(self.links(user, other)),
-            Lookup::HasTitle(title) => LookupResult::Is(self.has_display_name(title)),
-            _ => LookupResult::Unknown,
-        }
-    }
-
     fn content(&self, item: &Item) -> Option<Vec<u8>> {
         match item {
             Item::Group(name) => {
@@ -326,7 +310,7 @@ impl Collection for Groups {
         }
     }
 
-    fn execute(&mut self, cx: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
+    fn execute(&mut self, cx: &Context, command: Command, _: &State) -> Result<Output, Refusal> {
         if cx.rules().refuses_twin_groups() {
             self.check_no_new_twin(&command)?;
         }

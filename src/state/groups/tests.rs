@@ -8,13 +8,12 @@ use proptest::prelude::*;
 use super::*;
 
 fn cx() -> Context {
-    Context {
-        id_offset: 0,
-        index: 1,
-        at: Timestamp::now(),
-        domain: Domain::parse("example.org").unwrap(),
-        format: formats::NEWEST,
-    }
+    Context::new(
+        1,
+        Timestamp::now(),
+        Domain::parse("example.org").unwrap(),
+        formats::NEWEST,
+    )
 }
 
 fn jid(text: &str) -> BareJid {
@@ -241,7 +240,7 @@ proptest! {
     fn the_index_matches_the_groups(commands in proptest::collection::vec(arbitrary::command(), 0..40)) {
         let mut groups = Groups::default();
         for command in commands {
-            let _ = groups.execute(&cx(), command, &ReadSet::default());
+            let _ = groups.execute(&cx(), command, &State::default());
         }
         let mut restored = Groups::default();
         for record in groups.records() {

@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
 use super::logins::TokenHash;
-use super::{Collection, Context, Credential, Effect, Lookup, Output, ReadSet, Records, Refusal};
+use super::{Collection, Context, Credential, Effect, Output, Records, Refusal, State};
 
 /// The lifetime of a login to the self-service page.
 pub const SELF_SERVICE_LIFETIME: Duration = Duration::from_secs(30 * 60);
@@ -158,12 +158,12 @@ impl Identities {
         }
     }
 
-    fn log_in(&mut self, cx: &Context, login: Login, reads: &ReadSet) -> Result<Output, Refusal> {
+    fn log_in(&mut self, cx: &Context, login: Login, state: &State) -> Result<Output, Refusal> {
         let username = login.username;
-        let Some(user) = reads.user(&username) else {
+        let Some(user) = state.users.get(&username) else {
             return Err(Refusal::UserNotFound(username.to_string()));
         };
-        if reads.is_locked(&username) {
+        if state.lockouts.contains(&username) {
             return Err(Refusal::UserLocked(username.to_string()));
         }
 
@@ -188,10 +188,9 @@ impl Identities {
             return Err(Refusal::CredentialsChanged);
         }
 
-        let jid = BareJid::new(Some(&username), &cx.domain);
         if login.password.is_some() || binding.is_confirmed() {
             binding.status = BindingStatus::Confirmed;
-        } else if roles::has_role(user, &jid, cx.at, reads) {
+        } else if state.has_role(&username, &cx.domain, cx.at) {
             return Err(Refusal::BindingUnconfirmed(username.to_string()));
         }
 
@@ -231,37 +230,20 @@ impl Identities {
 impl Collection for Identities {
     type Command = Command;
 
-    fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
-        match command {
-            Command::LogIn(Login { username, .. }) => {
-                let mut lookups = vec![
-                    Lookup::User(username.clone()),
-                    Lookup::IsLocked(username.clone()),
-                ];
-                lookups.extend(roles::lookups(BareJid::new(Some(username), &cx.domain)));
-                lookups
-            }
-            Command::Unbind(username) | Command::Bind((username, _)) => {
-                vec![Lookup::User(username.clone())]
-            }
-            Command::LogOut(_) => Vec::new(),
-        }
-    }
-
     fn execute(
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         match command {
-            Command::LogIn(login) => self.log_in(cx, login, reads),
+            Command::LogIn(login) => self.log_in(cx, login, state),
             Command::LogOut(username) => {
                 self.end_self_service(&username);
                 Ok(Output::default())
             }
             Command::Unbind(username) | Command::Bind((username, _))
-                if reads.user(&username).is_none() =>
+                if !state.users.contains(&username) =>
             {
                 Err(Refusal::UserNotFound(username.to_string()))
             }

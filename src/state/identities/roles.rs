@@ -5,31 +5,11 @@ use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_base::userref::{Reference, reference};
 
+use crate::State;
 use crate::users::User;
-use crate::{Lookup, ReadSet, State};
-
-/// The lookups that [`has_role`] needs, besides the account.
-pub(super) fn lookups(jid: BareJid) -> [Lookup; 3] {
-    [
-        Lookup::IsAdmin(jid.clone()),
-        Lookup::GroupsOf(jid),
-        Lookup::ServiceAdmins,
-    ]
-}
-
-pub(super) fn has_role(user: &User, jid: &BareJid, at: Timestamp, reads: &ReadSet) -> bool {
-    let service_admins = reads.text(&Lookup::ServiceAdmins).unwrap_or_default();
-    let groups = reads.groups_of(jid);
-    let is_in = |group: &str| groups.iter().any(|(name, _)| **name == *group);
-
-    reads.is(&Lookup::IsAdmin(jid.clone()))
-        || has_permissions(user, at)
-        || is_listed(service_admins, jid, is_in)
-}
 
 impl State {
-    /// Whether single sign-on takes this account only with a confirmed binding. The state machine asks the same when it
-    /// applies a login.
+    /// Whether single sign-on takes this account only with a confirmed binding.
     pub fn has_role(&self, name: &Localpart, domain: &Domain, at: Timestamp) -> bool {
         let Some(user) = self.users.get(name) else {
             return false;

@@ -265,13 +265,7 @@ fn only_administrators_choose_an_issuer_or_unbind_an_administrator() {
 fn settings_from_before_they_were_guarded_are_dropped() {
     let mut world = World::default();
     world.apply(set_issuer()).outcome.unwrap();
-    let cx = Context {
-        id_offset: 0,
-        index: 2,
-        at: Timestamp(0),
-        domain: hearth_base::jid::Domain::localhost(),
-        format: 3,
-    };
+    let cx = Context::new(2, Timestamp(0), hearth_base::jid::Domain::localhost(), 3);
     let properties = &mut world.state.properties;
     let (from, to) = (crate::FormatRules::of(2), cx.rules());
     properties.on_effect(&cx, Effect::FormatRaised { from, to });

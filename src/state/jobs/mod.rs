@@ -19,13 +19,13 @@ use by_line::ByLine;
 use bytes::Bytes;
 use hearth_base::formats::Since;
 use imbl::OrdMap;
-pub use job::{ExpectedError, Failure, Job, Line, LineError, Phase, Request};
+pub use job::{ExpectedError, Failure, Job, Line, LineError, Phase};
 use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
 use super::issuer::Issuer;
 use super::{
-    Collection, CollectionId, Context, Effect, Exceeded, Output, ReadSet, Records, Refusal, Reply,
+    Collection, CollectionId, Context, Effect, Exceeded, Output, Records, Refusal, Reply, State,
 };
 
 /// The maximum number of lines in a job.
@@ -334,7 +334,7 @@ impl Jobs {
 impl Collection for Jobs {
     type Command = Command;
 
-    fn execute(&mut self, cx: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
+    fn execute(&mut self, cx: &Context, command: Command, _: &State) -> Result<Output, Refusal> {
         match command {
             Command::Begin(new) => self.begin(cx, new),
             Command::Add(new) => self.add(cx, new),

@@ -7,7 +7,7 @@
 use hearth_base::jid::Localpart;
 
 use super::{Key, Keys};
-use crate::{Authority, Context, Effect, ReadSet};
+use crate::{Authority, Context, Effect, State};
 
 /// A key has at most two valid secrets.
 const ROTATORS_MAX: usize = 2;
@@ -23,8 +23,8 @@ impl Key {
     }
 
     /// Makes the key expire with the first role of a holder, at the latest.
-    pub(super) fn expire_with_holders(&mut self, reads: &ReadSet) {
-        let role_end = |holder| reads.user(holder)?.permissions.as_ref()?.expires;
+    pub(super) fn expire_with_holders(&mut self, state: &State) {
+        let role_end = |holder: &Localpart| state.users.get(holder)?.permissions.as_ref()?.expires;
 
         if let Some(end) = self.holders().filter_map(role_end).min() {
             self.permissions.expire(end);

@@ -22,8 +22,7 @@ use super::encoding::{self, DecodeError};
 use super::issuer::Provenance;
 use super::permissions::Permissions;
 use super::{
-    Authority, Collection, Context, Effect, Exceeded, Item, Lookup, LookupResult, Output, ReadSet,
-    Records, Refusal,
+    Authority, Collection, Context, Effect, Exceeded, Item, Output, Records, Refusal, State,
 };
 
 /// The maximum number of API keys.
@@ -247,16 +246,16 @@ impl Keys {
         name: &str,
         permissions: Permissions,
         by: Option<Localpart>,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<(), Refusal> {
         let keeps_holder = cx.rules().keeps_key_holders();
-        let makers = self.makers_from(cx, reads.provenance.as_ref());
+        let makers = self.makers_from(cx, cx.provenance.as_ref());
 
         self.change(name, |key| {
             let was_expired = key.permissions.is_expired(cx.at);
             let is_taken_over = !keeps_holder && by.is_none() && key.by.is_some();
             if was_expired || is_taken_over || !key.permissions.has_scopes_of(&permissions) {
-                key.reissue(name, reads.provenance.as_ref(), &makers)?;
+                key.reissue(name, cx.provenance.as_ref(), &makers)?;
             }
 
             if !keeps_holder && (by.is_none() || was_expired) {
@@ -269,7 +268,7 @@ impl Keys {
                 ..permissions
             };
             if keeps_holder {
-                key.expire_with_holders(reads);
+                key.expire_with_holders(state);
             }
             Ok(())
         })?;
@@ -281,27 +280,6 @@ impl Keys {
 
 impl Collection for Keys {
     type Command = Command;
-
-    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
-        match command {
-            Command::Update { name, .. } => vec![Lookup::KeyWithHolder(name.clone())],
-            command => Vec::from_iter(command.account().cloned().map(Lookup::User)),
-        }
-    }
-
-    fn lookup(&self, lookup: &Lookup) -> LookupResult {
-        match lookup {
-            Lookup::Key(name) | Lookup::KeyWithHolder(name) => {
-                LookupResult::Keys(Vec::from_iter(self.get(name).cloned()))
-            }
-            Lookup::KeyWithIssued(name) => LookupResult::Keys(
-                self.with_issued(name)
-                    .map(|(_, key)| Arc::clone(key))
-                    .collect(),
-            ),
-            _ => LookupResult::Unknown,
-        }
-    }
 
     fn content(&self, item: &Item) -> Option<Vec<u8>> {
         match item {
@@ -316,13 +294,14 @@ impl Collection for Keys {
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
-        let provenance = reads.provenance.as_ref();
+        let provenance = cx.provenance.as_ref();
         let makers = self.makers_from(cx, provenance);
-        if let Some(account) = command.account().filter(|name| reads.user(name).is_none()) {
-            return Err(Refusal::UserNotFound(account.to_string()));
+        if let Some(account) = command.account() {
+            state.users.check_exists(account)?;
         }
+
         match command {
             Command::Create { name, .. } | Command::CreateForJwt(NewJwtKey { name, .. })
                 if self.by_name.contains_key(&name) =>
@@ -381,7 +360,7 @@ impl Collection for Keys {
                 name,
                 permissions,
                 by,
-            } => self.update(cx, &name, permissions, by, reads)?,
+            } => self.update(cx, &name, permissions, by, state)?,
             Command::Rotate {
                 name,
                 secret,

@@ -20,7 +20,7 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
-use super::{Collection, Context, Effect, FormatRules, Lookup, Output, ReadSet, Records, Refusal};
+use super::{Collection, Context, Effect, FormatRules, Output, Records, Refusal, State};
 
 /// For how long a login counts. It is more than a month, so that monthly jobs stay exempt.
 const LIFETIME_MS: u64 = 35 * 24 * 60 * 60 * 1000;
@@ -48,19 +48,11 @@ impl Principal {
         }
     }
 
-    fn lookup(&self) -> Option<Lookup> {
-        match self {
-            Self::SharedSecret => None,
-            Self::Account(name) => Some(Lookup::User(name.clone())),
-            Self::Component(domain) => Some(Lookup::Component(domain.clone())),
-        }
-    }
-
-    fn exists(&self, reads: &ReadSet) -> bool {
+    fn exists(&self, state: &State) -> bool {
         match self {
             Self::SharedSecret => true,
-            Self::Account(name) => reads.user(name).is_some(),
-            Self::Component(domain) => reads.component(domain).is_some(),
+            Self::Account(name) => state.users.contains(name),
+            Self::Component(domain) => state.components.get(domain).is_some(),
         }
     }
 }
@@ -239,23 +231,18 @@ impl KnownNetworks {
 impl Collection for KnownNetworks {
     type Command = Command;
 
-    fn lookups(_: &Context, Command::Record(batch): &Command) -> Vec<Lookup> {
-        let principals = batch.logins.iter().map(|(principal, _)| principal);
-        principals.filter_map(Principal::lookup).collect()
-    }
-
     fn execute(
         &mut self,
         cx: &Context,
         Command::Record(batch): Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         if batch.generation < self.header.generation {
             return Ok(Output::default());
         }
 
         for (principal, network) in batch.logins {
-            if principal.exists(reads) {
+            if principal.exists(state) {
                 let networks = self.by_principal.entry(principal.clone()).or_default();
                 networks.record(&principal, network, cx.at);
             }

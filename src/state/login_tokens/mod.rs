@@ -21,10 +21,7 @@ use serde::{Deserialize, Serialize};
 use super::encoding::{self, DecodeError};
 use super::issuer::{KeyId, Provenance};
 use super::keys::{Digest, Keys};
-use super::{
-    Collection, Context, Effect, Exceeded, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
-    Reply,
-};
+use super::{Collection, Context, Effect, Exceeded, Output, Records, Refusal, Reply, State};
 use crate::cleanups::Slice;
 use crate::limit::Limit;
 use crate::util::multimap::MultiMap;
@@ -128,6 +125,12 @@ impl LoginTokens {
         tokens.filter(move |token| at < token.expires)
     }
 
+    /// The API keys that have issued a token, which may have expired. `None` if it has been revoked.
+    pub(crate) fn issuing_keys(&self, user: &Localpart, id: u64) -> Option<Arc<[KeyId]>> {
+        let token = self.stored(user).iter().find(|token| token.id == id);
+        token.map(LoginToken::issuing_keys)
+    }
+
     fn stored(&self, user: &Localpart) -> &[LoginToken] {
         self.by_user.get(user).map_or(&[], |tokens| &tokens[..])
     }
@@ -154,7 +157,7 @@ impl LoginTokens {
         }
     }
 
-    fn issue(&mut self, cx: &Context, new: NewToken, reads: &ReadSet) -> Result<Output, Refusal> {
+    fn issue(&mut self, cx: &Context, new: NewToken) -> Result<Output, Refusal> {
         let mut tokens: Vec<LoginToken> = self.of(&new.user, cx.at).cloned().collect();
         let is_alike = |token: &LoginToken| token.name.is_some() == new.name.is_some();
         let is_full = tokens.iter().filter(|token| is_alike(token)).count() >= MAX_PER_USER.get();
@@ -171,7 +174,7 @@ impl LoginTokens {
             expires: Timestamp(cx.at.0.saturating_add_unsigned(new.lifetime_ms)),
             verifier: new.verifier,
             digest: new.digest,
-            provenance: reads.provenance.clone(),
+            provenance: cx.provenance.clone(),
         });
         self.replace(&new.user, tokens);
         self.sweep(cx.at);
@@ -212,47 +215,28 @@ impl LoginTokens {
 impl Collection for LoginTokens {
     type Command = Command;
 
-    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
-        let user = command.user();
-        vec![
-            Lookup::User(user.clone()),
-            Lookup::IsLocked(user.clone()),
-            Lookup::SessionsOf(user.clone()),
-        ]
-    }
-
-    fn lookup(&self, lookup: &Lookup) -> LookupResult {
-        match lookup {
-            Lookup::LoginToken(user, id) => {
-                let token = self.stored(user).iter().find(|token| token.id == *id);
-                LookupResult::LoginToken(token.map(LoginToken::issuing_keys))
-            }
-            _ => LookupResult::Unknown,
-        }
-    }
-
     fn execute(
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         let user = command.user().clone();
-        let account = reads.user(&user);
+        let account = state.users.get(&user);
         let account = account.ok_or_else(|| Refusal::UserNotFound(user.to_string()))?;
         let is_known = |id: u64| {
-            let mut sessions = reads.sessions_of(&user).iter();
+            let mut sessions = state.sessions.of(&user);
             self.stored(&user).iter().any(|token| token.id == id)
                 || sessions.any(|session| session.login_token == Some(id))
         };
         match command {
-            Command::Issue(_) if reads.is_locked(&user) => {
+            Command::Issue(_) if state.lockouts.contains(&user) => {
                 Err(Refusal::UserLocked(user.to_string()))
             }
             Command::Issue(new) if new.account != account.verifier => {
                 Err(Refusal::CredentialsChanged)
             }
-            Command::Issue(new) => self.issue(cx, *new, reads),
+            Command::Issue(new) => self.issue(cx, *new),
             Command::Revoke(Revocation { id: Some(id), .. }) if !is_known(id) => {
                 Err(Refusal::LoginTokenNotFound(id))
             }

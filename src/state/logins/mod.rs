@@ -11,7 +11,7 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
-use super::{Collection, Context, Effect, Lookup, Output, ReadSet, Records, Refusal};
+use super::{Collection, Context, Effect, Output, Records, Refusal, State};
 use crate::limit::Limit;
 
 /// The idle timeout of a login, in milliseconds.
@@ -123,21 +123,11 @@ impl Logins {
 impl Collection for Logins {
     type Command = Command;
 
-    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
-        match command {
-            Command::Begin { username, .. } => vec![
-                Lookup::User(username.clone()),
-                Lookup::IsLocked(username.clone()),
-            ],
-            _ => Vec::new(),
-        }
-    }
-
     fn execute(
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         match command {
             Command::Begin {
@@ -145,10 +135,8 @@ impl Collection for Logins {
                 username,
                 address,
             } => {
-                if reads.user(&username).is_none() {
-                    return Err(Refusal::UserNotFound(username.to_string()));
-                }
-                if reads.is_locked(&username) {
+                state.users.check_exists(&username)?;
+                if state.lockouts.contains(&username) {
                     return Err(Refusal::UserLocked(username.to_string()));
                 }
                 self.begin(cx, token, username, address);

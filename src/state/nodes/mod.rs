@@ -37,8 +37,7 @@ use super::maintenance::{self, Maintenance, MaintenanceByNode};
 use super::silences::{NewSilence, Silence, Silences};
 use super::tables::{KeyRanges, Loss};
 use super::{
-    Collection, Context, Effect, Event, FormatRules, Lookup, LookupResult, Output, ReadSet,
-    Records, Refusal, Reply, Table,
+    Collection, Context, Effect, Event, FormatRules, Output, Records, Refusal, Reply, State, Table,
 };
 
 /// How many nodes can be up.
@@ -396,14 +395,6 @@ impl Nodes {
 impl Collection for Nodes {
     type Command = Command;
 
-    fn lookup(&self, lookup: &Lookup) -> LookupResult {
-        match lookup {
-            Lookup::IsUp(node, incarnation) => LookupResult::Is(self.is_up(*node, *incarnation)),
-            Lookup::HasRetention(_) => LookupResult::Is(self.has_chosen_retention()),
-            _ => LookupResult::Unknown,
-        }
-    }
-
     fn on_effect(&mut self, _: &Context, effect: Effect) -> Output {
         let Effect::RetentionPropertiesChanged(properties) = effect else {
             return Output::default();
@@ -417,7 +408,7 @@ impl Collection for Nodes {
         Output::with_effect(Effect::RetentionChanged(limits))
     }
 
-    fn execute(&mut self, cx: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
+    fn execute(&mut self, cx: &Context, command: Command, _: &State) -> Result<Output, Refusal> {
         match command {
             Command::Up {
                 node,

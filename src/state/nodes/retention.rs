@@ -5,6 +5,20 @@ use hearth_base::formats::Since;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use crate::State;
+use crate::properties::ARCHIVE_MAX_AGE;
+
+impl State {
+    /// Whether an administrator has chosen a retention for messages: `conversation.maxAge`, `xmpp.archive_days` or the
+    /// record. It then guards the uploaded files too.
+    pub(crate) fn has_retention(&self) -> bool {
+        let max_age = self.properties.value(ARCHIVE_MAX_AGE);
+        max_age.is_some_and(|days| !days.trim().is_empty())
+            || self.nodes.has_chosen_retention()
+            || self.messages.has_record()
+    }
+}
+
 /// The cluster's values of `xmpp.archive_days` and `xmpp.archive_messages`. In both, 0 is no limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ArchiveLimits {

@@ -8,13 +8,12 @@ use super::*;
 
 fn at(index: u64) -> Context {
     let at = Timestamp(i64::try_from(index).unwrap() * 1000);
-    Context {
-        id_offset: 0,
+    Context::new(
         index,
         at,
-        domain: Domain::parse("example.org").unwrap(),
-        format: formats::NEWEST,
-    }
+        Domain::parse("example.org").unwrap(),
+        formats::NEWEST,
+    )
 }
 
 fn up(nodes: &mut Nodes, index: u64, node: u128) -> Output {
@@ -26,7 +25,7 @@ fn up(nodes: &mut Nodes, index: u64, node: u128) -> Output {
                 host: format!("h{node}"),
                 address: None,
             },
-            &ReadSet::default(),
+            &State::default(),
         )
         .unwrap()
 }
@@ -70,12 +69,10 @@ fn the_end_of_an_earlier_incarnation_leaves_the_node_up() {
         node: Uuid::from_u128(1),
         incarnation,
     };
-    let late = nodes.execute(&at(9), down(5), &ReadSet::default()).unwrap();
+    let late = nodes.execute(&at(9), down(5), &State::default()).unwrap();
     assert_eq!(late.events, []);
     assert!(nodes.is_up(Uuid::from_u128(1), 8));
-    let now = nodes
-        .execute(&at(10), down(8), &ReadSet::default())
-        .unwrap();
+    let now = nodes.execute(&at(10), down(8), &State::default()).unwrap();
     assert_eq!(
         now.effects,
         [Effect::NodeGone {
@@ -99,7 +96,7 @@ fn a_restarted_node_does_not_count_against_the_limit() {
     };
     assert_eq!(
         nodes
-            .execute(&at(1000), one_more, &ReadSet::default())
+            .execute(&at(1000), one_more, &State::default())
             .unwrap_err(),
         Refusal::TooManyNodes
     );
@@ -121,7 +118,7 @@ fn a_retention_that_is_based_on_an_outdated_one_is_refused() {
         (Some(long), short, short),
     ] {
         let set = Command::SetRetention(RetentionChange { old, new });
-        let result = nodes.execute(&at(1), set, &ReadSet::default());
+        let result = nodes.execute(&at(1), set, &State::default());
         assert_eq!(
             (result.is_ok(), nodes.retention()),
             (new == kept, Some(kept))
@@ -135,10 +132,10 @@ fn records_round_trip() {
     up(&mut nodes, 5, 2);
     up(&mut nodes, 6, 1);
     nodes
-        .execute(&at(7), Command::RaiseFormat(2), &ReadSet::default())
+        .execute(&at(7), Command::RaiseFormat(2), &State::default())
         .unwrap();
     nodes
-        .execute(&at(8), Command::RaiseFormat(1), &ReadSet::default())
+        .execute(&at(8), Command::RaiseFormat(1), &State::default())
         .unwrap();
     let mut back = Nodes::default();
     for record in nodes.records() {

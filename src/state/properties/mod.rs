@@ -21,7 +21,7 @@ mod tests;
 use std::sync::Arc;
 
 use hearth_base::formats::Since;
-use hearth_base::jid::{BareJid, Localpart};
+use hearth_base::jid::BareJid;
 use imbl::OrdSet;
 use serde::{Deserialize, Serialize};
 
@@ -32,13 +32,11 @@ pub use self::secret_names::is_secret;
 use self::shared_secret::SecretStorage;
 use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
+use super::groups::Groups;
 use super::known_networks::Principal;
 use super::nodes::{RetentionLimits, RetentionProperties};
 use super::util::text::truncate;
-use super::{
-    Collection, Context, Effect, Event, Item, Lookup, LookupResult, Output, ReadSet, Records,
-    Refusal, Reply,
-};
+use super::{Collection, Context, Effect, Event, Item, Output, Records, Refusal, Reply, State};
 
 /// The bare JIDs of the administrators, comma-separated.
 pub const ADMINS: &str = "admin.authorizedJIDs";
@@ -212,7 +210,7 @@ impl Properties {
     }
 
     /// The welcome message for new accounts.
-    fn welcome(&self) -> Option<&str> {
+    pub(crate) fn welcome(&self) -> Option<&str> {
         let is_on = self.value(WELCOME_ENABLED) == Some("true");
         let text = self.value(WELCOME).filter(|_| is_on);
         text.filter(|text| !text.trim().is_empty())
@@ -408,60 +406,6 @@ impl Properties {
 impl Collection for Properties {
     type Command = Command;
 
-    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
-        let groups = |key: &str, value: Option<&String>| match value {
-            Some(value) if canonical_key(key) == ADMIN_GROUP => vec![Lookup::Group(value.clone())],
-            Some(value) => service_admins::lookups(key, value),
-            None => Vec::new(),
-        };
-
-        match command {
-            Command::Set { key, value } | Command::Update { key, value, .. } => {
-                groups(key, Some(value))
-            }
-            Command::Edit(edits) => {
-                let edits = edits.iter();
-                edits
-                    .flat_map(|edit| groups(&edit.key, edit.new.as_ref()))
-                    .collect()
-            }
-            Command::Patch(values) => {
-                let values = values.iter();
-                values
-                    .flat_map(|(key, value)| groups(key, value.as_ref()))
-                    .collect()
-            }
-            _ => Vec::new(),
-        }
-    }
-
-    fn lookup_for_user(&self, user: Option<Localpart>, lookup: &Lookup) -> LookupResult {
-        match lookup {
-            Lookup::IsAdmin(jid) => {
-                LookupResult::Is(user.is_some_and(|name| self.is_admin(&name, &jid.to_domain())))
-            }
-            _ => LookupResult::Unknown,
-        }
-    }
-
-    fn lookup(&self, lookup: &Lookup) -> LookupResult {
-        match lookup {
-            Lookup::Welcome => LookupResult::Text(self.welcome().map(str::to_owned)),
-            Lookup::SharedSecret => {
-                LookupResult::Text(self.value(SHARED_SECRET).map(str::to_owned))
-            }
-            Lookup::HasRetention(_) => LookupResult::Is(
-                self.value(ARCHIVE_MAX_AGE)
-                    .is_some_and(|days| !days.trim().is_empty()),
-            ),
-            Lookup::HasMigratedSecret => LookupResult::Is(self.secret_migrated_at().is_some()),
-            Lookup::HasDirectory => LookupResult::Is(self.has_directory()),
-            Lookup::ServiceAdmins => LookupResult::Text(Some(self.service_admins())),
-            Lookup::IsAdminGroup(name) => LookupResult::Is(self.is_admin_group(name)),
-            _ => LookupResult::Unknown,
-        }
-    }
-
     /// Many properties exist without being stored, so all of them have a tag.
     fn content(&self, item: &Item) -> Option<Vec<u8>> {
         match item {
@@ -478,13 +422,18 @@ impl Collection for Properties {
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         let value = |key: &str| self.value(key).map(str::to_owned);
         let old = command.may_change_admins().then(|| {
             let admins: Vec<BareJid> = self.admins(&cx.domain).collect();
             (value(ADMINS), value(ADMIN_GROUP), admins)
         });
+        // Nodes must agree with earlier releases, in which a seeded or refilled value names no group.
+        let groups = match command {
+            Command::Seed(_) | Command::Delete { .. } => &Groups::default(),
+            _ => &state.groups,
+        };
         let is_seed = matches!(command, Command::Seed(_));
         let archived_chats = self.archives_chats();
         let recorded_all = self.records_all();
@@ -494,7 +443,7 @@ impl Collection for Properties {
         let mut output = self.apply_command(cx, command)?;
         output
             .effects
-            .extend(self.appoint_listed(cx, &service_admins, reads));
+            .extend(self.appoint_listed(cx, &service_admins, groups));
         if self.settle_secret(secret.as_deref()) && cx.rules().records_known_networks() {
             output
                 .effects
@@ -528,7 +477,7 @@ impl Collection for Properties {
             output.effects.push(Effect::AdminsChanged { before, after });
         }
         if cx.rules().has_admin_group() && self.value(ADMIN_GROUP) != group.as_deref() {
-            let group = self.value(ADMIN_GROUP).and_then(|name| reads.group(name));
+            let group = self.value(ADMIN_GROUP).and_then(|name| groups.get(name));
             let members = group.into_iter().flat_map(|group| group.members().cloned());
             let members: OrdSet<BareJid> = members.collect();
             output.append(self.update_admin_group(cx, |group| *group = members));

@@ -5,7 +5,8 @@ use hearth_base::userref::{Reference, reference};
 
 use super::account_references::entries;
 use super::{MUC_SYSADMINS, PUBSUB_SYSADMINS, Properties};
-use crate::{Context, Effect, Lookup, ReadSet};
+use crate::groups::Groups;
+use crate::{Context, Effect};
 
 const LISTS: [&str; 2] = [MUC_SYSADMINS, PUBSUB_SYSADMINS];
 
@@ -29,7 +30,7 @@ impl Properties {
         &self,
         cx: &Context,
         before: &[String; 2],
-        reads: &ReadSet,
+        groups: &Groups,
     ) -> Vec<Effect> {
         let mut appointed = Vec::new();
         for (old, new) in before.iter().zip(self.service_admin_lists()) {
@@ -42,7 +43,7 @@ impl Properties {
                 match added {
                     Reference::Jid(jid) => appointed.push(jid),
                     Reference::Group(name) => {
-                        let group = reads.group(&name).into_iter();
+                        let group = groups.get(&name).into_iter();
                         appointed.extend(group.flat_map(|group| group.members().cloned()));
                     }
                     Reference::GroupOrName(_) => {}
@@ -64,16 +65,6 @@ impl Properties {
             false => Vec::new(),
         }
     }
-}
-
-/// The groups that [`Properties::appoint_listed`] can read after a command has stored this value.
-pub(super) fn lookups(key: &str, value: &str) -> Vec<Lookup> {
-    let listed = references(value).filter(|_| LISTS.contains(&super::canonical_key(key)));
-    let groups = listed.filter_map(|entry| match entry {
-        Reference::Group(name) => Some(Lookup::Group(name)),
-        _ => None,
-    });
-    groups.collect()
 }
 
 fn references(list: &str) -> impl Iterator<Item = Reference> {

@@ -8,17 +8,16 @@ use hearth_base::jid::{Domain, Localpart};
 use super::*;
 
 pub(super) fn cx() -> Context {
-    Context {
-        id_offset: 0,
-        index: 1,
-        at: Timestamp(0),
-        domain: Domain::parse("example.org").unwrap(),
-        format: formats::NEWEST,
-    }
+    Context::new(
+        1,
+        Timestamp(0),
+        Domain::parse("example.org").unwrap(),
+        formats::NEWEST,
+    )
 }
 
 fn execute(properties: &mut Properties, command: Command) -> Result<Output, Refusal> {
-    properties.execute(&cx(), command, &ReadSet::default())
+    properties.execute(&cx(), command, &State::default())
 }
 
 fn set(properties: &mut Properties, key: &str, value: &str) -> Output {
@@ -261,7 +260,7 @@ fn the_audit_log_hides_a_token_from_the_format_that_says_so() {
             value: "sesame".into(),
         };
         let cx = Context { format, ..cx() };
-        let output = Properties::default().execute(&cx, set, &ReadSet::default());
+        let output = Properties::default().execute(&cx, set, &State::default());
         output.unwrap().note.unwrap()
     };
 
@@ -289,7 +288,7 @@ fn the_cluster_key_cannot_be_read_or_changed_as_a_property() {
     let seed = |value: &str| Command::Seed(vec![(CLUSTER_KEY.into(), value.into())]);
     let in_format = |format| Context { format, ..cx() };
     let mut properties = Properties::default();
-    let done = properties.execute(&in_format(1), seed("old"), &ReadSet::default());
+    let done = properties.execute(&in_format(1), seed("old"), &State::default());
     assert_eq!(done.unwrap().events.len(), 1);
     assert_eq!(properties.value(CLUSTER_KEY), Some("old"));
     let [from, to] = [1, 2].map(|format| in_format(format).rules());

@@ -6,14 +6,14 @@ use serde::{Deserialize, Serialize};
 
 use super::{Quota, text_bytes};
 use crate::messages::Message;
-use crate::{Context, Effect, Output, ReadSet, Refusal};
+use crate::{Context, Effect, Output, Refusal, State};
 
 /// Bytes charged for each message in addition to its text, for its keys in the archive.
 const MESSAGE_OVERHEAD: u64 = 128;
 
 /// The message bytes that an account sent on its most recent day (UTC).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DailyUsage {
+pub(crate) struct DailyUsage {
     /// Days since the Unix epoch.
     day: i64,
     bytes: u64,
@@ -35,7 +35,7 @@ impl DailyUsage {
         self.at(time).bytes
     }
 
-    pub fn add(&mut self, time: Timestamp, bytes: u64) {
+    pub(crate) fn add(&mut self, time: Timestamp, bytes: u64) {
         *self = self.at(time);
         self.bytes = self.bytes.saturating_add(bytes);
     }
@@ -48,11 +48,10 @@ pub(crate) fn message_cost(message: &Message) -> u64 {
 }
 
 /// Charges `user` for the messages that a room or node sends on their behalf: invitations and
-/// approval requests. The command must have declared the lookup
-/// [`Lookup::DailyUsage`](crate::Lookup::DailyUsage).
+/// approval requests.
 pub(crate) fn charge_notifications(
     cx: &Context,
-    reads: &ReadSet,
+    state: &State,
     user: &Localpart,
     output: &mut Output,
 ) -> Result<(), Refusal> {
@@ -62,9 +61,9 @@ pub(crate) fn charge_notifications(
     };
     let bytes: u64 = output.effects.iter().map(cost).sum();
     if bytes > 0 {
-        let used = reads.daily_usage(user).bytes_at(cx.at);
-        let limits = &reads.quotas;
-        limits.check(Quota::MessageBytes, used, used.saturating_add(bytes))?;
+        let used = state.messages.daily_usage(user).bytes_at(cx.at);
+        cx.quotas
+            .check(Quota::MessageBytes, used, used.saturating_add(bytes))?;
         if cx.rules().tracks_all_authors() {
             output
                 .effects

@@ -14,7 +14,7 @@ use super::{
 };
 use crate::cleanups::Slice;
 use crate::undeletions::{Digest, Tombstone};
-use crate::{Context, Event, Exceeded, Output, ReadSet, Refusal, Reply};
+use crate::{Context, Event, Exceeded, Output, Refusal, Reply, State};
 
 /// See [`super::Command::Update`].
 pub(super) struct Change {
@@ -149,13 +149,13 @@ impl Rosters {
     }
 
     /// See [`Command::Replace`].
-    pub(super) fn replace(&mut self, command: Command, reads: &ReadSet) -> Output {
+    pub(super) fn replace(&mut self, command: Command, state: &State) -> Output {
         let Command::Replace(lists) = command else {
             return Output::default();
         };
         let mut output = Output::default();
         let mut put = |list: ImportedRoster| {
-            let refusal = refusal(&list, reads);
+            let refusal = refusal(&list, state);
             if refusal.is_none() {
                 output.append(self.replace_roster(list));
             }
@@ -382,18 +382,9 @@ impl Roster {
     }
 }
 
-/// The owners of the rosters that a command replaces.
-pub(super) fn owners(command: &Command) -> impl Iterator<Item = Localpart> {
-    let lists = match command {
-        Command::Replace(lists) => lists.as_slice(),
-        _ => &[],
-    };
-    lists.iter().map(|list| list.owner.clone())
-}
-
 /// Why an imported roster must be refused, if it must.
-fn refusal(list: &ImportedRoster, reads: &ReadSet) -> Option<Refusal> {
-    if reads.user(&list.owner).is_none() {
+fn refusal(list: &ImportedRoster, state: &State) -> Option<Refusal> {
+    if !state.users.contains(&list.owner) {
         return Some(Refusal::UserNotFound(list.owner.to_string()));
     }
     if list.contacts.len() > CONTACTS_MAX {

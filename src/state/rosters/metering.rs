@@ -7,7 +7,7 @@ use hearth_base::jid::{BareJid, Domain};
 
 use super::{Command, Roster, Rosters};
 use crate::quotas::{RECORD_OVERHEAD, list_bytes, text_bytes};
-use crate::{Context, Output, ReadSet, Refusal};
+use crate::{Context, Output, Refusal, State};
 
 impl Roster {
     /// The cost of the contact with this JID, and that of its pending request; 0 if there is none.
@@ -47,14 +47,14 @@ impl Rosters {
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         let payer = command.payer().filter(|_| cx.rules().enforces_quotas());
         let Some(user) = payer.cloned() else {
-            return self.dispatch(cx, command, reads);
+            return self.dispatch(cx, command, state);
         };
         let usage = |rosters: &Self, _| rosters.quota_usage(&cx.domain, &user);
-        let change = |rosters: &mut Self| rosters.dispatch(cx, command, reads);
-        reads.quotas.enforce(self, usage, change)
+        let change = |rosters: &mut Self| rosters.dispatch(cx, command, state);
+        cx.quotas.enforce(self, usage, change)
     }
 }

@@ -31,9 +31,7 @@ use super::changes::{
 };
 use super::encoding::{self, DecodeError};
 use super::quotas::Tally;
-use super::{
-    Collection, Context, Effect, Item, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
-};
+use super::{Collection, Context, Effect, Item, Output, Records, Refusal, State};
 
 /// The maximum number of contacts in a roster.
 pub(crate) const CONTACTS_MAX: usize = 10_000;
@@ -164,23 +162,31 @@ struct ContactContext {
 }
 
 impl ContactContext {
-    fn of(command: &Command, (owner, contact): (&BareJid, &BareJid), reads: &ReadSet) -> Self {
+    fn of(
+        cx: &Context,
+        command: &Command,
+        (owner, contact): (&BareJid, &BareJid),
+        rosters: &Rosters,
+        state: &State,
+    ) -> Self {
         let local = contact.local_user(&owner.to_domain());
-        let user = local.as_ref().and_then(|name| reads.user(name));
+        let user = local.as_ref().and_then(|name| state.users.get(name));
         let has_account = user.is_some();
         let name = user.and_then(|user| user.name.as_deref());
+
         // Group members without an account are not listed, so they are not contacts.
-        let lacks_account = local.is_some() && user.is_none();
-        let links = reads.ties(owner, contact).filter(|_| !lacks_account);
-        let shared_groups = links.into_iter().flat_map(|links| &links.group_names);
+        let links = (local.is_none() || has_account).then(|| state.groups.links(owner, contact));
+        let shared_groups = links.iter().flat_map(|links| &links.group_names);
         let names = command.groups().iter().map(|name| &**name);
-        let clashing = names.filter(|name| reads.has_title(name));
+        let clashing = names.filter(|name| state.groups.has_display_name(name));
+
         Self {
             shared_groups: shared_groups.map(ToString::to_string).collect(),
             is_seen: links.is_some_and(|links| links.is_seen),
             clashing: clashing.map(str::to_owned).collect(),
             contact_name: name.or(local.as_deref()).unwrap_or(contact).into(),
-            is_blocked: has_account && reads.rejects_requests(contact, &owner.clone().into()),
+            is_blocked: has_account
+                && state.rejects_requests(cx, rosters, contact, &owner.clone().into()),
             user: local.filter(|_| has_account),
         }
     }
@@ -262,19 +268,19 @@ impl Rosters {
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         let Some((owner, contact)) = command.parties() else {
-            return Ok(self.replace(command, reads));
+            return Ok(self.replace(command, state));
         };
-        let exists = |name: &Localpart| reads.user(name).is_some();
+        let exists = |name: &Localpart| state.users.contains(name);
         let Some(name) = cx.username(owner).filter(exists) else {
             let name = cx.username(owner);
             return Err(Refusal::UserNotFound(
                 name.as_deref().unwrap_or(owner).to_owned(),
             ));
         };
-        let context = ContactContext::of(&command, (owner, contact), reads);
+        let context = ContactContext::of(cx, &command, (owner, contact), self, state);
         match command {
             Command::Add { contact, entry, .. } => self.add(name, contact, entry, &context),
             Command::Update {
@@ -318,34 +324,6 @@ impl Rosters {
 impl Collection for Rosters {
     type Command = Command;
 
-    fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
-        let Some((owner, contact)) = command.parties() else {
-            return change::owners(command).map(Lookup::User).collect();
-        };
-        let groups = command.groups().iter();
-        let mut lookups: Vec<_> = groups
-            .map(|name| Lookup::HasTitle(name.to_string()))
-            .collect();
-        lookups.push(Lookup::Shared {
-            user: owner.clone(),
-            other: contact.clone(),
-        });
-        lookups.extend(cx.username(owner).map(Lookup::User));
-        if let Some(name) = contact.local_user(&owner.to_domain()) {
-            lookups.extend([Lookup::User(name), Lookup::privacy(contact, owner)]);
-        }
-        lookups
-    }
-
-    fn lookup_for_user(&self, user: Option<Localpart>, lookup: &Lookup) -> LookupResult {
-        match lookup {
-            Lookup::Contact { contact, .. } => {
-                LookupResult::Contact(user.and_then(|name| self.contact(&name, contact).cloned()))
-            }
-            _ => LookupResult::Unknown,
-        }
-    }
-
     fn content(&self, item: &Item) -> Option<Vec<u8>> {
         match item {
             Item::Roster(owner) => Some(encoding::tag_content(&self.of(owner).collect::<Vec<_>>())),
@@ -357,9 +335,9 @@ impl Collection for Rosters {
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
-        self.execute_metered(cx, command, reads)
+        self.execute_metered(cx, command, state)
     }
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {

@@ -20,9 +20,7 @@ pub use self::patch::Patch;
 use crate::encoding::{self, DecodeError};
 use crate::groups::Groups;
 use crate::rooms::Address;
-use crate::{
-    Collection, Context, Effect, Event, Exceeded, Item, Lookup, Output, ReadSet, Records, Refusal,
-};
+use crate::{Collection, Context, Effect, Event, Exceeded, Item, Output, Records, Refusal, State};
 
 pub const MAX_BOOKMARKS: usize = 1_000;
 /// The maximum number of groups and users that one bookmark names.
@@ -42,6 +40,16 @@ pub struct Bookmark {
 impl Bookmark {
     pub fn is_for_nobody(&self) -> bool {
         !self.is_for_everyone && self.groups.is_empty() && self.users.is_empty()
+    }
+
+    /// Looks no further than [`MAX_AUDIENCE`], beyond which the bookmark is refused for its size.
+    fn check_audience(&self, state: &State) -> Result<(), Refusal> {
+        let groups = self
+            .groups
+            .iter()
+            .map(|name| state.groups.check_exists(name));
+        let users = self.users.iter().map(|name| state.users.check_exists(name));
+        groups.chain(users).take(MAX_AUDIENCE).collect()
     }
 
     pub fn is_for(&self, user: &BareJid, domain: &Domain, groups: &Groups) -> bool {
@@ -169,27 +177,6 @@ fn changed(change: BookmarkChange) -> Output {
 impl Collection for SharedBookmarks {
     type Command = Command;
 
-    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
-        let (room, audience): (_, Vec<Lookup>) = match command {
-            Command::Set((room, bookmark)) => {
-                let groups = bookmark
-                    .groups
-                    .iter()
-                    .map(|name| Lookup::Group(name.to_string()));
-                let users = bookmark.users.iter().cloned().map(Lookup::User);
-                (room, groups.chain(users).take(MAX_AUDIENCE).collect())
-            }
-            Command::Patch((room, patch)) => (room, patch.lookups()),
-            Command::Delete(_) => return Vec::new(),
-        };
-
-        let room = [
-            Lookup::HasService(room.service.clone()),
-            Lookup::Room(room.clone()),
-        ];
-        audience.into_iter().chain(room).collect()
-    }
-
     fn content(&self, item: &Item) -> Option<Vec<u8>> {
         match item {
             Item::Bookmark(room) => self.get(room).map(encoding::tag_content),
@@ -197,28 +184,25 @@ impl Collection for SharedBookmarks {
         }
     }
 
-    fn execute(
-        &mut self,
-        cx: &Context,
-        command: Command,
-        reads: &ReadSet,
-    ) -> Result<Output, Refusal> {
-        let lookups = Self::lookups(cx, &command);
+    fn execute(&mut self, _: &Context, command: Command, state: &State) -> Result<Output, Refusal> {
         let (address, bookmark) = match command {
-            Command::Set(new) => new,
+            Command::Set((address, bookmark)) => {
+                bookmark.check_audience(state)?;
+                (address, bookmark)
+            }
             Command::Patch((address, patch)) => {
                 let bookmark = self.patched(&address.jid(), &patch)?;
+                patch.check_audience(state)?;
                 (address, Arc::new(bookmark))
             }
             Command::Delete(room) if self.get(&room).is_some() => return Ok(self.put(room, None)),
             Command::Delete(room) => return Err(Refusal::SharedBookmarkNotFound(room.to_string())),
         };
-        reads.require_existing(lookups)?;
 
         let jid = address.jid();
         // Otherwise the first client to join would create the room, and own it.
-        match reads.room(&address) {
-            None if reads.has_service(&address.service) => {
+        match state.rooms.at(&address) {
+            None if state.services.get(&address.service).is_some() => {
                 return Err(Refusal::RoomNotFound(jid.to_string()));
             }
             Some(room) if !room.settings.persistent => {

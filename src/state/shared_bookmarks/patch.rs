@@ -7,7 +7,7 @@ use hearth_base::jid::{BareJid, Localpart};
 use serde::{Deserialize, Serialize};
 
 use super::{Bookmark, SharedBookmarks};
-use crate::{Lookup, Refusal};
+use crate::{Refusal, State};
 
 /// A setting that is `None` stays as it is.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,16 +22,14 @@ pub struct Patch {
 }
 
 impl Patch {
-    /// What must exist. That includes a group that is removed, because a misspelt removal would have no effect.
-    pub(super) fn lookups(&self) -> Vec<Lookup> {
-        let groups = self
-            .groups
-            .iter()
-            .map(|(name, _)| Lookup::Group(name.to_string()));
-        let added = self.users.iter().filter(|(_, is_listed)| *is_listed);
-        groups
-            .chain(added.map(|(name, _)| Lookup::User(name.clone())))
-            .collect()
+    /// A group that is removed must exist too, because a misspelt removal would have no effect.
+    pub(super) fn check_audience(&self, state: &State) -> Result<(), Refusal> {
+        for (name, _) in &self.groups {
+            state.groups.check_exists(name)?;
+        }
+
+        let mut added = self.users.iter().filter(|(_, is_listed)| *is_listed);
+        added.try_for_each(|(name, _)| state.users.check_exists(name))
     }
 }
 

@@ -36,9 +36,7 @@ use crate::encoding::{self, DecodeError};
 use crate::groups::MAX_GROUP_SIZE;
 use crate::rooms::ROOMS_MAX;
 use crate::users::EntryId;
-use crate::{
-    Collection, Context, Effect, Exceeded, Lookup, Output, ReadSet, Records, Refusal, State,
-};
+use crate::{Collection, Context, Effect, Exceeded, Output, Records, Refusal, State};
 
 /// Precedes the number of a deleted account's archive, in the changes of the deletion's audit entry.
 pub const ARCHIVE_LABEL: &str = "message archive: ";
@@ -119,20 +117,11 @@ enum Record {
 impl Collection for Undeletions {
     type Command = Command;
 
-    fn lookups(_: &Context, Command::Undelete((new, _)): &Command) -> Vec<Lookup> {
-        match &new.object {
-            Object::Account(account) => vec![Lookup::User(account.name.clone())],
-            Object::Group(group) => vec![Lookup::Group(group.name.to_string())],
-            Object::Room(room) => vec![Lookup::Room(room.id.address.clone())],
-            Object::File(_) => Vec::new(),
-        }
-    }
-
     fn execute(
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         let Command::Undelete((new, planned_at)) = command;
 
@@ -144,13 +133,15 @@ impl Collection for Undeletions {
             Object::Account(account) if cx.is_guest(&account.name) => {
                 return Err(Refusal::UserExists(account.name.to_string()));
             }
-            Object::Account(account) => reads
-                .user(&account.name)
+            Object::Account(account) => state
+                .users
+                .get(&account.name)
                 .is_some_and(|user| !is_same_entry(user.entry_id(), account.user.entry_id())),
-            Object::Group(group) => reads
-                .group(&group.name)
+            Object::Group(group) => state
+                .groups
+                .get(&group.name)
                 .is_some_and(|live| !is_same_entry(live.entry_id(), group.entry_id())),
-            Object::Room(room) => reads.room(&room.id.address).is_some(),
+            Object::Room(room) => state.rooms.at(&room.id.address).is_some(),
             Object::File(_) => false,
         };
 

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Changes, User, Users};
 use crate::permissions::Permissions;
-use crate::{Authority, Context, Effect, Lookup, Output, ReadSet, Refusal, reach};
+use crate::{Authority, Context, Effect, Output, Refusal, State, reach};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Delegation {
@@ -38,12 +38,12 @@ impl Users {
         &mut self,
         cx: &Context,
         Delegation { jid, permissions }: Delegation,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         let username = jid.local_user(&cx.domain);
         let username = username.ok_or_else(|| Refusal::UserNotFound(jid.to_string()))?;
         let mut user = self.changed(cx, &username, Changes::default())?;
-        if reads.is(&Lookup::IsAdmin(jid)) {
+        if state.properties.is_admin(&username, &cx.domain) {
             return Err(Refusal::IsAdministrator(username.to_string()));
         }
 

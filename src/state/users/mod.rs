@@ -33,10 +33,7 @@ use super::messages::{Handling, Message};
 use super::permissions::Permissions;
 use super::properties::FIRST_ADMIN;
 use super::util::prefix_scan::prefix_scan;
-use super::{
-    Collection, Context, Effect, Event, Item, Lookup, LookupResult, Output, ReadSet, Records,
-    Refusal,
-};
+use super::{Collection, Context, Effect, Event, Item, Output, Records, Refusal, State};
 use crate::undeletions::{Account, Digest, Tombstone};
 
 /// A property of an account: key and value.
@@ -284,13 +281,14 @@ impl Users {
         &mut self,
         cx: &Context,
         new: Vec<NewUser>,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         if let Some(taken) = new.iter().find(|user| self.is_taken(cx, &user.username)) {
             return Err(Refusal::UserExists(taken.raw_username.clone()));
         }
 
-        let welcome = reads
+        let welcome = state
+            .properties
             .welcome()
             .filter(|_| cx.rules().sends_welcome_message());
         let welcome: Option<Arc<str>> = welcome.map(|text| stanza::server_message(text).into());
@@ -446,7 +444,7 @@ impl Users {
         &mut self,
         cx: &Context,
         username: Localpart,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         let delegation = self.delegation_ending(cx, &username);
         let user = self.by_name.remove(&username);
@@ -459,7 +457,7 @@ impl Users {
                 user: username.clone(),
                 created: user.created,
             });
-        } else if cx.rules().guards_retention() && reads.has_retention() {
+        } else if cx.rules().guards_retention() && state.has_retention() {
             output.effects.push(Effect::FilesOrphaned {
                 user: username.clone(),
                 recorded_end: u64::MAX,
@@ -506,23 +504,6 @@ fn sorted(properties: Vec<Property>) -> Box<[Property]> {
 impl Collection for Users {
     type Command = Command;
 
-    fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
-        match command {
-            Command::Delete(_) if cx.rules().keeps_files_of_deleted_accounts() => Vec::new(),
-            Command::Delete(_) if cx.rules().guards_retention() => Lookup::RETENTIONS.into(),
-            Command::SetDelegation(delegation) => vec![Lookup::IsAdmin(delegation.jid.clone())],
-            Command::Create(_) => vec![Lookup::Welcome],
-            _ => Vec::new(),
-        }
-    }
-
-    fn lookup(&self, lookup: &Lookup) -> LookupResult {
-        match lookup {
-            Lookup::User(name) => LookupResult::User(self.get(name).cloned()),
-            _ => LookupResult::Unknown,
-        }
-    }
-
     fn content(&self, item: &Item) -> Option<Vec<u8>> {
         match item {
             Item::User(name) | Item::Account((name, _)) => {
@@ -539,10 +520,10 @@ impl Collection for Users {
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         match command {
-            Command::Create(new) => self.create(cx, new, reads),
+            Command::Create(new) => self.create(cx, new, state),
             Command::Update { username, changes } => self.update(cx, username, changes),
             Command::Rename {
                 from,
@@ -550,10 +531,10 @@ impl Collection for Users {
                 raw_username,
                 changes,
             } => self.rename(cx, from, to, raw_username, changes),
-            Command::Delete(username) => self.delete(cx, username, reads),
+            Command::Delete(username) => self.delete(cx, username, state),
             Command::DeleteKeepingKeys(username) => {
                 let kept = Effect::KeysKept(username.clone());
-                let mut output = self.delete(cx, username, reads)?;
+                let mut output = self.delete(cx, username, state)?;
                 output.effects.insert(0, kept);
                 Ok(output)
             }
@@ -562,7 +543,7 @@ impl Collection for Users {
                 Ok(Output::default())
             }
             Command::Import(import) => Ok(self.import(cx, import)),
-            Command::SetDelegation(delegation) => self.delegate(cx, delegation, reads),
+            Command::SetDelegation(delegation) => self.delegate(cx, delegation, state),
             Command::SyncFromDirectory(user_sync) => Ok(self.sync(cx, user_sync)),
             Command::MarkMissing(usernames) => Ok(self.mark_missing(cx, usernames)),
             Command::CacheCredentials(verified) => Ok(self.cache_credentials(cx, verified)),

@@ -21,8 +21,7 @@ use super::encoding::{self, DecodeError};
 use super::issuer::Issuer;
 use super::reach::Reach;
 use super::{
-    Authority, Collection, Context, Effect, Exceeded, Item, Lookup, Output, ReadSet, Records,
-    Refusal, Reply,
+    Authority, Collection, Context, Effect, Exceeded, Item, Output, Records, Refusal, Reply, State,
 };
 
 /// The maximum number of webhooks.
@@ -300,15 +299,6 @@ impl Webhook {
 impl Collection for Webhooks {
     type Command = Command;
 
-    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
-        match command {
-            Command::TakeOverWithin((.., limit)) => {
-                Vec::from_iter(limit.account().cloned().map(Lookup::User))
-            }
-            _ => Vec::new(),
-        }
-    }
-
     fn content(&self, item: &Item) -> Option<Vec<u8>> {
         match item {
             Item::Webhook(id) => self.get(*id).map(|webhook| {
@@ -323,9 +313,14 @@ impl Collection for Webhooks {
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
-        reads.require_existing(Self::lookups(cx, &command))?;
+        if let Command::TakeOverWithin((.., limit)) = &command
+            && let Some(account) = limit.account()
+        {
+            state.users.check_exists(account)?;
+        }
+
         match command {
             Command::Create { .. } if self.by_id.len() >= MAX_WEBHOOKS => {
                 return Err(Refusal::TooMany(Exceeded::Webhooks));
