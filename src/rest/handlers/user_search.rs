@@ -121,7 +121,7 @@ async fn patch(
 async fn end_old_password(call: &Call, before: &State, user: &Localpart) {
     // The line of a job is executed later, so its effect is not known yet.
     let after = call.service.local_for(&call.caller);
-    if call.caller.recorder.is_none() && !has_new_password(before, &after, user) {
+    if !call.caller.is_recording() && !has_new_password(before, &after, user) {
         call.headers.warn("signOut has no effect without a new password; `hearth user sign-out` signs the user out anyway");
         return;
     }

@@ -50,7 +50,7 @@ impl Call {
     /// Adds the warnings that `find` returns for the state. A write needs no linearizable read, so that is made only to
     /// confirm them. The lines of a job have no response for them.
     pub(crate) async fn warn_of(&self, find: impl Fn(&State) -> Vec<String>) {
-        if self.caller.recorder.is_some() || find(&self.service.local()).is_empty() {
+        if self.caller.is_recording() || find(&self.service.local()).is_empty() {
             return;
         }
 

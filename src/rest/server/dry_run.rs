@@ -32,10 +32,9 @@ pub(crate) fn applies(endpoint: &Endpoint, query: &QueryString) -> Result<bool> 
 /// The cluster is unavailable.
 pub(crate) async fn start(service: &Service, caller: Caller) -> Result<Caller> {
     let state = service.read_for(&caller).await?;
-    // The idempotency key belongs to the real request, and a job must not record these commands.
+    // The idempotency key belongs to the real request.
     let caller = Caller {
         idempotency_key: None,
-        recorder: None,
         ..caller
     };
     Ok(caller.into_dry_run(&state))

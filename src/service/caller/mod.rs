@@ -18,7 +18,7 @@ use hearth_state::{Authority, Precondition, Refusal, State, Tags};
 use uuid::Uuid;
 
 pub use self::intercept::CommandRecorder;
-pub(crate) use self::intercept::DryRun;
+pub(crate) use self::intercept::{Destination, DryRun};
 pub use self::observer::Observer;
 pub(crate) use self::snapshot::{AuthSnapshot, keeps_password_hash};
 
@@ -44,11 +44,7 @@ pub struct Caller {
     pub authority: Authority,
     /// What made the caller's credentials valid. `None` if they do not depend on the state.
     pub authenticated: Option<Arc<AuthSnapshot>>,
-    /// For a dry run, the scratch state that commands are applied to.
-    pub dry_run: Option<Arc<DryRun>>,
-    /// For a job, the recorder that collects the caller's commands instead of proposing them.
-    pub recorder: Option<CommandRecorder>,
-    pub observer: Option<Arc<Observer>>,
+    pub destination: Destination,
     /// Whether a write is refused if it would lock the caller or all administrators out. A confirmation turns this off.
     pub refuses_lockout: bool,
 }
@@ -125,9 +121,7 @@ impl Caller {
             delegated_permissions: None,
             authority: Authority::Full,
             authenticated: None,
-            dry_run: None,
-            recorder: None,
-            observer: None,
+            destination: Destination::Log(None),
             refuses_lockout: true,
         }
     }

@@ -15,13 +15,14 @@ pub use form::{Affiliates, Intent, RoomForm};
 pub(crate) use form::{NAME_MAX, TEXT_MAX};
 use hearth_base::jid::BareJid;
 use hearth_state::messages::Posted;
+pub use hearth_state::rooms::affiliation;
 use hearth_state::rooms::{Address, Command as Chat, Definition, Overwrite, UserOrGroup};
 use hearth_state::services::label;
 use hearth_state::{Command, Exceeded, Item, Refusal, Reply, State};
 pub use names::{AffiliateName, EditedList, ListEdit, NamedRoom};
 pub(crate) use names::{check_not_a_group, is_banned_group};
 pub(crate) use occupants::{HISTORY_LENGTH, start_expiry};
-pub use occupants::{affiliation, may_read, occupant_id, occupant_id_element, occupant_id_secret};
+pub use occupants::{may_read, occupant_id, occupant_id_element, occupant_id_secret};
 pub(crate) use permissions::{default_owner, may_create};
 use services::creates_missing;
 
@@ -127,7 +128,7 @@ impl RoomManager {
         };
 
         // The line of a job cannot be repeated.
-        if caller.recorder.is_some() {
+        if caller.is_recording() {
             return attempt(caller, state).await;
         }
         let item = Item::Room(definition.address.clone());

@@ -7,9 +7,9 @@ use super::room::{Address, Room};
 use super::{Rooms, occupants};
 use crate::Output;
 
-/// The occupied rooms that an atomic change has changed so far, with their events. These wait too, because an
-/// occupant who is removed must not hear of the new subject. `None` outside such a change.
-pub(super) type Deferred = Option<OrdMap<Address, Vec<RoomEvent>>>;
+/// The occupied rooms that an atomic change has changed so far, with their events and the cause of those. The events wait
+/// too, because an occupant who is removed must not hear of the new subject. `None` outside such a change.
+pub(super) type Deferred = Option<OrdMap<Address, (Vec<RoomEvent>, Cause)>>;
 
 impl Rooms {
     /// Leaves all occupants as they are until [`Self::reconcile_occupants`].
@@ -20,9 +20,9 @@ impl Rooms {
     pub(crate) fn reconcile_occupants(&mut self) -> Output {
         let mut output = Output::default();
 
-        for (address, events) in self.deferred.take().unwrap_or_default() {
+        for (address, (events, cause)) in self.deferred.take().unwrap_or_default() {
             if let Some(room) = self.copy(&address) {
-                self.insert_reconciled(&address, room, events, &Cause::default(), &mut output);
+                self.insert_reconciled(&address, room, events, &cause, &mut output);
             }
         }
         output
@@ -42,10 +42,15 @@ impl Rooms {
             .as_mut()
             .filter(|_| !room.occupants.is_empty())
         {
-            deferred
+            let (waiting, common_cause) = deferred
                 .entry(address.clone())
-                .or_default()
-                .append(&mut events);
+                .or_insert_with(|| (Vec::new(), cause.clone()));
+            waiting.append(&mut events);
+
+            // An occupant's final affiliation can follow from any of the commands, so the reason of one would mislead.
+            if common_cause != cause {
+                *common_cause = Cause::default();
+            }
             return self.insert(address, room);
         }
 

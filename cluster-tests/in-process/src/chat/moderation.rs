@@ -111,6 +111,27 @@ fn a_kicked_occupant_gets_the_reason_and_can_join_again() {
 }
 
 #[test]
+fn a_role_change_and_a_kick_from_the_console_keep_their_reason() {
+    let (node, _) = start();
+    let (room, owner, author) = &meet(&node, json!({"moderated": true}));
+    let (page, occupant) = (format!("room?name={room}"), format!("{room}/Author"));
+    owner.expect(presence().from(&occupant));
+
+    let mut console = node.console();
+    for (button, role) in [("participant", "participant"), ("", "none")] {
+        case(&role);
+        let fields = [("nick", "Author"), ("role", button), ("reason", REASON)];
+        assert_eq!(console.submit(&page, "role", &fields).status, 303);
+
+        for client in [owner, author] {
+            let change = client.expect(presence().from(&occupant));
+            assert_eq!(change.one("item").attr("role"), role);
+            assert_eq!(change.one("reason").text, REASON);
+        }
+    }
+}
+
+#[test]
 fn a_role_decides_who_can_speak_and_lasts_until_the_occupant_leaves() {
     let (node, api) = start();
     let (room, owner, author) = &meet(&node, json!({"moderated": true}));

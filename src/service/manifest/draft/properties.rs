@@ -111,8 +111,7 @@ impl Drafter<'_> {
     ) -> Result<Option<String>, ServiceError> {
         // The groups of the draft count as existing, but the permissions are those of the real caller.
         let caller = Caller {
-            dry_run: self.drafting.dry_run.clone(),
-            recorder: None,
+            destination: self.drafting.destination.clone(),
             ..self.caller.clone()
         };
         let roles = &self.manager.properties.roles;
