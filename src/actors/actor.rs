@@ -2,12 +2,10 @@
 //!
 //! It is never restarted: if it fails, the node stops and replays its log at the next start.
 
-use std::marker::PhantomData;
-
 use actix::{Actor, Context as ActorContext, Handler, Message, MessageResult};
 use hearth_state::audit::Audit;
 use hearth_state::changes::Changes;
-use hearth_state::{Collection, Executed, Step, collections};
+use hearth_state::{Collection, State, Step, collections};
 
 use super::pending_batch::{Next, PendingBatch};
 
@@ -16,6 +14,24 @@ pub(crate) struct CollectionActor<C>(pub C);
 
 impl<C: Collection + Unpin> Actor for CollectionActor<C> {
     type Context = ActorContext<Self>;
+}
+
+impl<C: Collection> CollectionActor<C> {
+    /// Lets `work` change the collection, which is `field` of the batch's state.
+    ///
+    /// The collection is moved there, in place of the batch's copy. If both existed meanwhile, they would share every
+    /// node of their maps, and each write would have to copy those that it changes.
+    fn change<T>(
+        &mut self,
+        batch: &mut PendingBatch,
+        field: fn(&mut State) -> &mut C,
+        work: impl FnOnce(&mut PendingBatch) -> T,
+    ) -> T {
+        *field(&mut batch.state) = std::mem::take(&mut self.0);
+        let result = work(batch);
+        self.0 = field(&mut batch.state).clone();
+        result
+    }
 }
 
 /// Performs a step of a batch, and the steps after it while they are for the same collection.
@@ -33,10 +49,7 @@ macro_rules! perform_handlers {
             type Result = MessageResult<Perform>;
 
             fn handle(&mut self, Perform(mut batch, step): Perform, _: &mut Self::Context) -> Self::Result {
-                let mut next = Next::Perform(step);
-                while let Next::Perform(Step::$Collection(task)) = next {
-                    next = batch.perform(&mut self.0, task);
-                }
+                let next = self.change(&mut batch, |state| &mut state.$module, |batch| batch.perform(step));
                 MessageResult((batch, next))
             }
         })*
@@ -45,50 +58,52 @@ macro_rules! perform_handlers {
 
 collections!(perform_handlers);
 
-/// Makes the appends of these entries to the audit log or to the feed, and returns the entries.
+/// Makes the batch's outstanding appends to the audit log or to the feed, and returns the batch.
 #[derive(Debug)]
-pub(crate) struct Append(pub Vec<Executed>);
+pub(crate) struct Append(pub Box<PendingBatch>);
 
 impl Message for Append {
-    type Result = Vec<Executed>;
+    type Result = Box<PendingBatch>;
 }
 
 impl Handler<Append> for CollectionActor<Audit> {
     type Result = MessageResult<Append>;
 
-    fn handle(&mut self, Append(mut entries): Append, _: &mut Self::Context) -> Self::Result {
-        for entry in &mut entries {
-            entry.append_to_audit(&mut self.0);
-        }
-        MessageResult(entries)
+    fn handle(&mut self, Append(mut batch): Append, _: &mut Self::Context) -> Self::Result {
+        self.change(
+            &mut batch,
+            |state| &mut state.audit,
+            PendingBatch::append_to_audit,
+        );
+        MessageResult(batch)
     }
 }
 
 impl Handler<Append> for CollectionActor<Changes> {
     type Result = MessageResult<Append>;
 
-    fn handle(&mut self, Append(mut entries): Append, _: &mut Self::Context) -> Self::Result {
-        for entry in &mut entries {
-            entry.append_to_feed(&mut self.0);
-        }
-        MessageResult(entries)
+    fn handle(&mut self, Append(mut batch): Append, _: &mut Self::Context) -> Self::Result {
+        self.change(
+            &mut batch,
+            |state| &mut state.changes,
+            PendingBatch::append_to_feed,
+        );
+        MessageResult(batch)
     }
 }
 
-/// Requests a clone of the collection.
+/// Shows that the actor handles its messages.
 #[derive(Debug)]
-pub(crate) struct Copy<C>(pub PhantomData<C>);
+pub(crate) struct Ping;
 
-impl<C: Collection> Message for Copy<C> {
-    type Result = C;
+impl Message for Ping {
+    type Result = ();
 }
 
-impl<C: Collection + Unpin> Handler<Copy<C>> for CollectionActor<C> {
-    type Result = MessageResult<Copy<C>>;
+impl<C: Collection + Unpin> Handler<Ping> for CollectionActor<C> {
+    type Result = ();
 
-    fn handle(&mut self, _: Copy<C>, _: &mut Self::Context) -> Self::Result {
-        MessageResult(self.0.clone())
-    }
+    fn handle(&mut self, _: Ping, _: &mut Self::Context) {}
 }
 
 /// Replaces the collection with one from a snapshot, or from an atomic change.

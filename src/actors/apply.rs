@@ -12,7 +12,7 @@ use super::mailboxes::Mailboxes;
 use super::pending_batch::{Next, PendingBatch};
 use super::pinned_snapshots::PinnedSnapshots;
 use super::replica::{BatchObserver, FatalError};
-use super::transitions::{Transition, Transitions};
+use super::transitions::Transitions;
 use super::updates::{LastUpdate, Subscriber, Update, UpdateFilter, Updates};
 
 /// The published state, for readers.
@@ -59,9 +59,15 @@ impl ApplyContext {
         let upto = unapplied.first().map_or(upto, |(index, _)| index - 1);
         observer.applied(std::mem::take(&mut batch.applied), unapplied);
 
-        let state = Arc::new(self.state(&batch, upto).await?);
+        let PendingBatch {
+            mut state,
+            events,
+            output_bytes,
+            ..
+        } = *batch;
+        state.index = upto;
+        let state = Arc::new(state);
         let before = self.views.load_full();
-        let events = std::mem::take(&mut batch.events);
         let notifies_subscriber = subscriber.needs(&before, &state, &events);
 
         // The index is set before readers can see the state; see `LastUpdate`.
@@ -72,7 +78,7 @@ impl ApplyContext {
         self.pinned_snapshots.prune(upto);
 
         if notifies_subscriber {
-            subscriber.wait_for_room(batch.output_bytes).await;
+            subscriber.wait_for_room(output_bytes).await;
             subscriber
                 .send(Update::Applied {
                     events,
@@ -89,73 +95,45 @@ impl ApplyContext {
     async fn apply(&self, entries: Vec<(u64, Bytes)>) -> Result<Box<PendingBatch>, FatalError> {
         failpoint("apply");
 
-        let mut batch = Box::new(PendingBatch::new(entries, self.views.load_full()));
+        let state = State::clone(&self.views.load());
+        let mut batch = Box::new(PendingBatch::new(
+            entries,
+            state,
+            self.transitions.watched(),
+        ));
         let mut next = batch.advance();
         loop {
+            if !matches!(next, Next::Perform(_)) {
+                batch = self.mailboxes.append(batch).await?;
+            }
+
             match next {
-                Next::Perform(step) => (batch, next) = self.mailboxes.perform(batch, step).await?,
-                Next::AppendBefore(step) => {
-                    self.mailboxes.append(&mut batch).await?;
-                    next = Next::Perform(step);
+                Next::Perform(step) | Next::AppendBefore(step) => {
+                    (batch, next) = self.mailboxes.perform(batch, step).await?;
+                    continue;
                 }
-                Next::ApplyChange(index) => {
-                    self.mailboxes.append(&mut batch).await?;
-                    Box::pin(self.apply_change(&mut batch, index)).await?;
-                    next = batch.advance();
+                Next::ApplyChange => {
+                    let changed = batch.apply_change();
+                    Box::pin(self.mailboxes.replace(&changed, &batch.state)).await?;
                 }
-                Next::Pin(index) => {
-                    self.mailboxes.append(&mut batch).await?;
-                    let state = self.state(&batch, index).await?;
-                    self.pinned_snapshots.add(state);
-                    next = batch.advance();
+                Next::KeepBefore => batch.keep_before(),
+                Next::KeepAfter { pins } => {
+                    batch.keep_after();
+                    if pins {
+                        self.pinned_snapshots.add(batch.state.clone());
+                    }
                 }
-                Next::Publish => {
-                    self.mailboxes.append(&mut batch).await?;
-                    return Ok(batch);
-                }
+                Next::Publish => return Ok(batch),
                 Next::Fail(error) => return Err(error),
             }
+            next = batch.advance();
         }
-    }
-
-    /// Applies an atomic change to a copy of the whole state, and gives the actors the collections that it has changed.
-    async fn apply_change(&self, batch: &mut PendingBatch, index: u64) -> Result<(), FatalError> {
-        let mut state = self.state(batch, index).await?;
-        let Some(transaction) = &mut batch.transaction else {
-            return Ok(());
-        };
-
-        let watchers = self.transitions.watching(transaction.request_id());
-        let before = (!watchers.is_empty()).then(|| Arc::new(state.clone()));
-
-        let changed = transaction.apply_change(&mut state);
-        self.mailboxes.replace(&changed, &state).await?;
-        batch.changed.extend(changed);
-
-        if let Some(before) = before {
-            let after = Arc::new(state);
-            let transition = Transition { before, after };
-            for slot in watchers {
-                slot.get_or_init(|| transition.clone());
-            }
-        }
-        Ok(())
-    }
-
-    /// The state including applied but unpublished changes.
-    async fn state(&self, batch: &PendingBatch, index: u64) -> Result<State, FatalError> {
-        let mut state = State::clone(&self.views.load());
-        self.mailboxes.copy(&batch.changed, &mut state).await?;
-        state.requests = batch.requests.clone();
-        state.index = index;
-        Ok(state)
     }
 
     /// Health check: makes a round trip to every actor, serialized with log entries.
     pub(crate) async fn check(&self) -> Result<(), FatalError> {
         let _guard = self.subscriber.lock().await;
-        let all = CollectionId::ALL.iter().copied().collect();
-        self.mailboxes.copy(&all, &mut State::default()).await
+        self.mailboxes.ping().await
     }
 
     /// Replaces the whole state with `state`.

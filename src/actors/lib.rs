@@ -17,7 +17,7 @@
 //! pending_batch      the entries that are being applied, as they pass from actor to actor
 //! actor, mailboxes   the actor that holds one collection; the address of every actor
 //! pinned_snapshots   the state at certain log indexes, retained for paginated reads
-//! transitions        the state before and after an atomic change, for its proposer
+//! transitions        the state before and after an entry, for its proposer
 //! updates            the event queue to the task that notifies XMPP clients
 //! ```
 

@@ -1,20 +1,17 @@
 //! A batch of log entries that is being applied.
 //!
-//! The batch is sent to the actor that has the next step, and stays there for as long as the steps
-//! are for that actor. Lookups in a collection that the batch has not changed read the published
-//! state. The appends to the audit log and the feed are made for many entries at once. A run of
-//! entries that change only one collection therefore takes three messages.
+//! The batch carries a copy of the whole state, from which commands read. It is sent to the actor that has the next
+//! step, and stays there for as long as the steps are for that actor. The appends to the audit log and the feed are
+//! made for many entries at once. A run of entries that change only one collection therefore takes three messages.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use hearth_state::requests::Requests;
-use hearth_state::{
-    Applied, Collection, CollectionId, Event, Executed, LogEntry, State, Step, Task, Transaction,
-};
+use hearth_state::{Applied, CollectionId, Event, Executed, LogEntry, State, Step, Transaction};
 
 use super::replica::FatalError;
+use super::transitions::{Slot, Transition, Watched};
 
 /// A batch begins no further entry once its table writes and events have this size. Each entry is within its
 /// budget, but a thousand of them are not.
@@ -22,17 +19,20 @@ const MAX_OUTPUT_BYTES: usize = 8 << 20;
 /// The estimated size of an event, without the text that it shares with a table write.
 const EVENT_BYTES: usize = 256;
 
-/// What a batch needs next.
+/// What a batch needs next. Except for `Perform`, the outstanding appends must be made first.
 #[derive(Debug)]
 pub(crate) enum Next {
     Perform(Step),
-    /// Make the outstanding appends, then perform the step.
+    /// A step that depends on the appends.
     AppendBefore(Step),
-    /// Make the outstanding appends, then apply the atomic change of the entry with this index.
-    ApplyChange(u64),
-    /// Make the outstanding appends, then pin the state, which is that of this index.
-    Pin(u64),
-    /// Make the outstanding appends, then publish the state.
+    /// The current entry is an atomic change.
+    ApplyChange,
+    /// A watched entry has begun.
+    KeepBefore,
+    /// An entry has ended that is watched, or that `pins` the state.
+    KeepAfter {
+        pins: bool,
+    },
     Publish,
     Fail(FatalError),
 }
@@ -41,33 +41,35 @@ pub(crate) enum Next {
 #[derive(Debug)]
 pub(crate) struct PendingBatch {
     entries: std::vec::IntoIter<(u64, Bytes)>,
-    pub transaction: Option<Transaction>,
-    /// The state before the batch.
-    published: Arc<State>,
+    transaction: Option<Transaction>,
+    /// The state after the steps so far.
+    pub state: State,
     /// The entries whose appends are outstanding. They come after those in `applied`.
     pub executed: Vec<Executed>,
     pub applied: Vec<Applied>,
-    pub requests: Requests,
-    /// The collections that may have changed.
-    pub changed: BTreeSet<CollectionId>,
     pub events: Vec<(u64, Event)>,
     /// The estimated size of the table writes and events.
     pub output_bytes: usize,
+    watched: Watched,
+    /// Those who watch the current entry, and the state before it.
+    watchers: Vec<Arc<Slot>>,
+    before: Option<Arc<State>>,
 }
 
 impl PendingBatch {
-    pub(crate) fn new(entries: Vec<(u64, Bytes)>, published: Arc<State>) -> Self {
+    pub(crate) fn new(entries: Vec<(u64, Bytes)>, state: State, watched: Watched) -> Self {
         let count = entries.len();
         Self {
             entries: entries.into_iter(),
             transaction: None,
+            state,
             executed: Vec::with_capacity(count),
             applied: Vec::with_capacity(count),
-            requests: published.requests.clone(),
-            published,
-            changed: BTreeSet::new(),
             events: Vec::with_capacity(count),
             output_bytes: 0,
+            watched,
+            watchers: Vec::new(),
+            before: None,
         }
     }
 
@@ -76,27 +78,67 @@ impl PendingBatch {
         self.entries.by_ref().collect()
     }
 
-    /// Performs the task of the step that the batch has asked for, and advances.
-    pub(crate) fn perform<C: Collection>(
-        &mut self,
-        collection: &mut C,
-        task: Task<C::Command>,
-    ) -> Next {
-        if let Some(transaction) = &mut self.transaction {
-            let report = collection.perform(&transaction.cx, task);
-            transaction.record(report);
+    /// Performs the step that the batch has asked for, and those after it while they are for the same collection.
+    pub(crate) fn perform(&mut self, mut step: Step) -> Next {
+        let collection = step.collection();
+        loop {
+            if let Some(transaction) = &mut self.transaction {
+                let result = self.state.perform(&transaction.cx, step);
+                transaction.record(result);
+            }
+
+            match self.advance() {
+                Next::Perform(next) if next.collection() == collection => step = next,
+                next => return next,
+            }
         }
-        self.advance()
+    }
+
+    /// Applies the current entry's atomic change. Returns the collections that their actors must replace.
+    pub(crate) fn apply_change(&mut self) -> BTreeSet<CollectionId> {
+        match &mut self.transaction {
+            Some(transaction) => transaction.apply_change(&mut self.state),
+            None => BTreeSet::new(),
+        }
+    }
+
+    pub(crate) fn append_to_audit(&mut self) {
+        for entry in &mut self.executed {
+            entry.append_to_audit(&mut self.state.audit);
+        }
+    }
+
+    pub(crate) fn append_to_feed(&mut self) {
+        for entry in &mut self.executed {
+            entry.append_to_feed(&mut self.state.changes);
+        }
+    }
+
+    /// Keeps the state before the current entry, which has had no step yet.
+    pub(crate) fn keep_before(&mut self) {
+        let mut before = self.state.clone();
+        before.index = before.index.saturating_sub(1);
+        self.before = Some(Arc::new(before));
+    }
+
+    /// Gives those who watch the entry that has ended the states before and after it.
+    pub(crate) fn keep_after(&mut self) {
+        let Some(before) = self.before.take() else {
+            return;
+        };
+
+        let after = Arc::new(self.state.clone());
+        let transition = Transition { before, after };
+        for slot in self.watchers.drain(..) {
+            slot.get_or_init(|| transition.clone());
+        }
     }
 
     /// Finishes and begins entries until the batch needs an actor.
     pub(crate) fn advance(&mut self) -> Next {
         loop {
-            if let Some(next) = self.next_actor_step() {
+            if let Some(next) = self.next_step().or_else(|| self.finish_entry()) {
                 return next;
-            }
-            if let Some(index) = self.finish_entry() {
-                return Next::Pin(index);
             }
 
             if self.output_bytes >= MAX_OUTPUT_BYTES {
@@ -105,58 +147,57 @@ impl PendingBatch {
             let Some((index, payload)) = self.entries.next() else {
                 return Next::Publish;
             };
+
             if let Err(error) = self.begin_entry(index, &payload) {
                 return Next::Fail(error);
             }
+            if !self.watchers.is_empty() {
+                return Next::KeepBefore;
+            }
         }
     }
 
-    /// The next step of the current entry that needs an actor. Lookups in collections that the batch
-    /// has not changed are answered on the way, from the published state.
-    fn next_actor_step(&mut self) -> Option<Next> {
+    /// The next step of the current entry.
+    fn next_step(&mut self) -> Option<Next> {
         let transaction = self.transaction.as_mut()?;
         if transaction.has_change() {
-            return Some(Next::ApplyChange(transaction.cx.index));
+            return Some(Next::ApplyChange);
         }
 
-        while let Some(step) = transaction.next_step() {
-            self.changed.extend(step.changes());
-            if Executed::must_precede(&step) && !self.executed.is_empty() {
-                return Some(Next::AppendBefore(step));
-            }
-            if self.changed.contains(&step.collection()) {
-                return Some(Next::Perform(step));
-            }
-
-            match self.published.resolve(&transaction.cx, step) {
-                Ok(report) => transaction.record(report),
-                Err(step) => return Some(Next::Perform(step)),
-            }
+        let step = transaction.next_step(&self.state)?;
+        if Executed::must_precede(&step) && !self.executed.is_empty() {
+            return Some(Next::AppendBefore(step));
         }
-        None
+        Some(Next::Perform(step))
     }
 
-    /// Finishes the current entry, if there is one. Returns its index if it asks for the state to be
-    /// pinned.
-    fn finish_entry(&mut self) -> Option<u64> {
-        let mut executed = self.transaction.take()?.finish(&mut self.requests);
+    /// Finishes the current entry, if there is one. Returns what it needs before the next one begins.
+    fn finish_entry(&mut self) -> Option<Next> {
+        let mut executed = self.transaction.take()?.finish(&mut self.state.requests);
         let index = executed.cx.index;
         let events = std::mem::take(&mut executed.applied.events);
 
         let stored = executed.applied.table.iter().map(|put| put.value.len());
         self.output_bytes += stored.sum::<usize>() + EVENT_BYTES * events.len();
 
-        let pins_state = events.contains(&Event::Marked);
+        let pins = events.contains(&Event::Marked);
         self.events
             .extend(events.into_iter().map(|event| (index, event)));
         self.executed.push(executed);
-        pins_state.then_some(index)
+        (pins || self.before.is_some()).then_some(Next::KeepAfter { pins })
     }
 
     fn begin_entry(&mut self, index: u64, payload: &[u8]) -> Result<(), FatalError> {
         let entry = LogEntry::decode(payload)
             .map_err(|error| FatalError(format!("entry {index} cannot be read: {error}")))?;
-        self.transaction = Some(Transaction::begin(index, entry, &self.requests));
+        let transaction = Transaction::begin(index, entry, &self.state.requests);
+
+        let id = transaction.request_id();
+        let slots = self.watched.iter().filter(|(own, _)| Some(*own) == id);
+        self.watchers = slots.filter_map(|(_, slot)| slot.upgrade()).collect();
+
+        self.state.index = index;
+        self.transaction = Some(transaction);
         Ok(())
     }
 }

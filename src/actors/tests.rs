@@ -146,6 +146,26 @@ fn later_entries_of_a_batch_see_the_appends_of_earlier_ones() {
 }
 
 #[test]
+fn a_watched_entry_gives_the_states_directly_around_it() {
+    let proposals = [1, 2, 3].map(|number| Proposal {
+        id: Some(hearth_state::RequestId(uuid::Uuid::from_u128(number))),
+        audit: Some(arbitrary::audit_entry("created".into())),
+        ..create(&format!("u{number}"))
+    });
+    let actors = Actors::start().unwrap();
+    let watched = actors.transitions().watch(proposals[1].id.unwrap());
+    runtime().block_on(apply(&actors, 1, &proposals));
+
+    let states = watched.get().unwrap();
+    let mut plain = State::default();
+    for (state, proposal) in [&states.before, &states.after].into_iter().zip(proposals) {
+        plain.apply(plain.index + 1, proposal.into());
+        assert_eq!(state.index, plain.index);
+        assert_eq!(state.checksum(), plain.checksum());
+    }
+}
+
+#[test]
 fn the_subscriber_gets_events_before_the_proposer_gets_a_response() {
     runtime().block_on(async {
         let actors = Actors::start().unwrap();
@@ -233,10 +253,7 @@ fn a_filtered_batch_is_published_without_an_update() {
             }]
         };
         apply(&actors, 1, &anonymous(create("ann"))).await;
-        assert!(
-            actors.has_urgent_entries(1),
-            "older releases may be members"
-        );
+        assert!(!actors.has_urgent_entries(1));
         let raise = nodes::Command::RaiseFormat(formats::NEWEST);
         apply(&actors, 2, &anonymous(arbitrary::command(raise.into()))).await;
         assert_eq!((actors.views().load().index, updates.last.index()), (2, 0));

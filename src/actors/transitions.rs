@@ -1,6 +1,6 @@
-//! Gives the proposer of an atomic change the state directly before and after it.
+//! Gives the proposer of an entry the state directly before and after it.
 //!
-//! What a change did can be too large for a reply, which every node remembers. So only the proposer's node keeps the
+//! What an entry did can be too large for a reply, which every node remembers. So only the proposer's node keeps the
 //! two states, and only while the request waits for them.
 
 use std::sync::{Arc, OnceLock, Weak};
@@ -14,16 +14,16 @@ pub struct Transition {
     pub after: Arc<State>,
 }
 
-/// It stays empty if the change is a retry, or reaches this node in a snapshot.
-type Slot = OnceLock<Transition>;
+/// It stays empty if the entry is a retry, or reaches this node in a snapshot.
+pub(crate) type Slot = OnceLock<Transition>;
 
-type Watched = Vec<(RequestId, Weak<Slot>)>;
+pub(crate) type Watched = Vec<(RequestId, Weak<Slot>)>;
 
 #[derive(Clone, Debug, Default)]
 pub struct Transitions(Arc<Mutex<Watched>>);
 
 impl Transitions {
-    /// Call it before the change with this id is proposed.
+    /// Call it before the request with this id is proposed.
     pub fn watch(&self, id: RequestId) -> Arc<Slot> {
         let slot = Arc::default();
 
@@ -33,10 +33,10 @@ impl Transitions {
         slot
     }
 
-    /// The slots that wait for this change.
-    pub(crate) fn watching(&self, id: Option<RequestId>) -> Vec<Arc<Slot>> {
-        let watched = self.0.lock();
-        let matching = watched.iter().filter(|(own, _)| Some(*own) == id);
-        matching.filter_map(|(_, slot)| slot.upgrade()).collect()
+    /// The requests that are watched now. That includes every watched entry that is already committed.
+    pub(crate) fn watched(&self) -> Watched {
+        let mut watched = self.0.lock();
+        watched.retain(|(_, slot)| slot.strong_count() > 0);
+        watched.clone()
     }
 }

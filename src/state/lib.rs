@@ -11,7 +11,7 @@
 //! - [`State`] holds all collections. Snapshots and checksums are built from its records.
 //!
 //! ```text
-//! apply                how an entry is applied: commands, lookups, effects, events and refusals
+//! apply                how an entry is applied: commands, effects, events and refusals
 //! replicated_state     `State` and its checksum
 //! tables               which records the tables on disk must have
 //! encoding, requests   the encoding of entries and records; request deduplication
@@ -145,17 +145,15 @@ mod tests;
 
 pub use apply::authority::{Authority, is_guarded_property};
 pub use apply::collection::{
-    Collection, Context, IndexKey, Output, Records, Report, Table, TablePut, Task,
+    Collection, Context, IndexKey, Output, Records, Table, TablePut, Task,
 };
 pub use apply::command::{CollectionId, Command, Step};
 pub use apply::credential::Credential;
 pub use apply::effect::Effect;
 pub use apply::event::Event;
 pub use apply::exceeded::Exceeded;
-pub(crate) use apply::lookups::LookupResult;
-pub use apply::lookups::{Lookup, ReadSet};
 pub use apply::precondition::{Item, Precondition, Tag, TagKey, Tags};
-pub use apply::proposal::{LogEntry, Proposal, RequestId};
+pub use apply::proposal::{LogEntry, Part, Proposal, RequestId};
 pub use apply::quotes::quote;
 pub use apply::refusal::Refusal;
 pub use apply::transaction::{Applied, Executed, Transaction};

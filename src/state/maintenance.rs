@@ -110,13 +110,8 @@ mod tests {
     use super::*;
 
     fn at(second: u32) -> Context {
-        Context {
-            id_offset: 0,
-            index: second.into(),
-            at: Timestamp(i64::from(second) * 1000),
-            domain: Domain::localhost(),
-            format: formats::NEWEST,
-        }
+        let at = Timestamp(i64::from(second) * 1000);
+        Context::new(second.into(), at, Domain::localhost(), formats::NEWEST)
     }
 
     fn turn(node: u128) -> Begin {

@@ -10,8 +10,8 @@ use sha2::{Digest, Sha256};
 use super::encoding::DecodeError;
 use super::requests::Requests;
 use super::{
-    Applied, Collection, CollectionId, Context, FormatRules, Item, LogEntry, Report, Step, Table,
-    Task, Transaction,
+    Applied, Collection, CollectionId, Context, FormatRules, Item, LogEntry, Output, Refusal, Step,
+    Table, Transaction,
 };
 
 /// The collection number of [`Requests`] in snapshot records.
@@ -62,21 +62,19 @@ macro_rules! state {
                 }
             }
 
-            /// Performs a step that consists of lookups.
+            /// Performs a step of a transaction. Its collection is taken out of the state meanwhile, so that it can
+            /// change while it reads the others.
             ///
             /// # Errors
-            /// Any other step is returned.
-            #[allow(clippy::result_large_err, reason = "the step is only passed through")]
-            pub fn resolve(&self, cx: &Context, step: Step) -> Result<Report, Step> {
+            /// The step's command is refused.
+            pub fn perform(&mut self, cx: &Context, step: Step) -> Result<Output, Refusal> {
                 match step {
-                    $(Step::$Collection(Task::Lookup(lookups)) => Ok(self.$module.resolve(cx, lookups)),)*
-                    step => Err(step),
-                }
-            }
-
-            pub(super) fn perform(&mut self, cx: &Context, step: Step) -> Report {
-                match step {
-                    $(Step::$Collection(task) => self.$module.perform(cx, task),)*
+                    $(Step::$Collection(task) => {
+                        let mut own = std::mem::take(&mut self.$module);
+                        let result = own.perform(cx, task, self);
+                        self.$module = own;
+                        result
+                    })*
                 }
             }
         }
@@ -94,9 +92,9 @@ impl State {
         if transaction.has_change() {
             transaction.apply_change(self);
         }
-        while let Some(step) = transaction.next_step() {
-            let report = self.perform(&transaction.cx, step);
-            transaction.record(report);
+        while let Some(step) = transaction.next_step(self) {
+            let result = self.perform(&transaction.cx, step);
+            transaction.record(result);
         }
 
         let mut executed = transaction.finish(&mut self.requests);

@@ -9,9 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
-use super::{
-    Collection, Context, Effect, Exceeded, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
-};
+use super::{Collection, Context, Effect, Exceeded, Output, Records, Refusal, State};
 
 /// How many chat services there can be.
 pub(crate) const MAX_SERVICES: usize = 1_000;
@@ -77,17 +75,21 @@ impl Services {
         self.by_domain.get(domain)
     }
 
+    pub(crate) fn contains(&self, domain: &str) -> bool {
+        self.by_domain.contains_key(domain)
+    }
+
     /// All services, by domain.
     pub fn iter(&self) -> impl Iterator<Item = (&Domain, &Arc<MucService>)> {
         self.by_domain.iter()
     }
 
-    fn is_full(&self) -> bool {
+    pub(crate) fn is_full(&self) -> bool {
         self.by_domain.len() >= MAX_SERVICES
     }
 
     fn create(&mut self, domain: Domain, service: MucService) -> Result<(), Refusal> {
-        if self.by_domain.contains_key(&domain) {
+        if self.contains(&domain) {
             return Err(Refusal::ServiceExists(service.name));
         }
         if self.is_full() {
@@ -101,18 +103,10 @@ impl Services {
 impl Collection for Services {
     type Command = Command;
 
-    fn lookup(&self, lookup: &Lookup) -> LookupResult {
-        match lookup {
-            Lookup::HasService(domain) => LookupResult::Is(self.by_domain.contains_key(domain)),
-            Lookup::ServicesFull => LookupResult::Is(self.is_full()),
-            _ => LookupResult::Unknown,
-        }
-    }
-
-    fn execute(&mut self, _: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
+    fn execute(&mut self, _: &Context, command: Command, _: &State) -> Result<Output, Refusal> {
         match command {
             Command::Create { domain, service } => self.create(domain, service)?,
-            Command::Seed { domain, .. } if self.by_domain.contains_key(&domain) => {}
+            Command::Seed { domain, .. } if self.contains(&domain) => {}
             Command::Seed { domain, service } => self.create(domain, service)?,
         }
         Ok(Output::default())
@@ -213,13 +207,7 @@ mod tests {
     }
 
     fn cx() -> Context {
-        Context {
-            id_offset: 0,
-            index: 1,
-            at: Timestamp(0),
-            domain: server(),
-            format: formats::NEWEST,
-        }
+        Context::new(1, Timestamp(0), server(), formats::NEWEST)
     }
 
     fn create(name: &str) -> Command {
@@ -264,14 +252,14 @@ mod tests {
     fn names_are_unique_regardless_of_case() {
         let mut services = Services::default();
         services
-            .execute(&cx(), create("Conference"), &ReadSet::default())
+            .execute(&cx(), create("Conference"), &State::default())
             .unwrap();
         assert_eq!(
             services.get("conference.example.org").unwrap().name,
             "Conference"
         );
         let again = services
-            .execute(&cx(), create("conference.example.org"), &ReadSet::default())
+            .execute(&cx(), create("conference.example.org"), &State::default())
             .unwrap_err();
         assert_eq!(again, Refusal::ServiceExists("conference".into()));
     }
@@ -280,7 +268,7 @@ mod tests {
     fn a_seed_does_not_change_an_existing_service() {
         let mut services = Services::default();
         services
-            .execute(&cx(), create("conference"), &ReadSet::default())
+            .execute(&cx(), create("conference"), &State::default())
             .unwrap();
         let domain = domain_of("conference", &server()).unwrap();
         let seed = Command::Seed {
@@ -291,7 +279,7 @@ mod tests {
                 hidden: false,
             },
         };
-        services.execute(&cx(), seed, &ReadSet::default()).unwrap();
+        services.execute(&cx(), seed, &State::default()).unwrap();
         assert!(services.get(&domain).unwrap().hidden);
     }
 
@@ -325,13 +313,13 @@ mod tests {
         let mut services = Services::default();
         for n in 0..MAX_SERVICES {
             services
-                .execute(&cx(), create(&format!("s{n}")), &ReadSet::default())
+                .execute(&cx(), create(&format!("s{n}")), &State::default())
                 .unwrap();
         }
         assert!(services.is_full());
         assert_eq!(
             services
-                .execute(&cx(), create("more"), &ReadSet::default())
+                .execute(&cx(), create("more"), &State::default())
                 .unwrap_err(),
             Refusal::TooMany(Exceeded::ChatServices)
         );

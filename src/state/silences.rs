@@ -101,13 +101,12 @@ mod tests {
         let (mut all, mut index) = (Silences::default(), 0);
         let mut add = |check: usize, millis| {
             index += 1;
-            let cx = Context {
-                id_offset: 0,
+            let cx = Context::new(
                 index,
-                at: Timestamp(millis),
-                domain: Domain::localhost(),
-                format: formats::NEWEST,
-            };
+                Timestamp(millis),
+                Domain::localhost(),
+                formats::NEWEST,
+            );
             let matcher = Matcher {
                 check: Some(check.to_string()),
                 node: None,

@@ -1,16 +1,14 @@
 //! What a request appends to the audit log and the change feed, collected while it is executed.
 
+use crate::State;
 use crate::audit::{MAX_SUBJECTS, NewEntry, Subject};
 use crate::changes::{ChangeSet, ItemChange, Origin, merge_changes};
-use crate::{Lookup, ReadSet};
 
 #[derive(Debug)]
 pub(super) struct Appends {
     pub(super) audit: Option<NewEntry>,
-    /// The subjects of the audit entry that have been looked up. The entry itself holds the others until then.
+    /// The subjects of the audit entry that have been identified. The entry itself holds the others until then.
     identified: Vec<Subject>,
-    /// Whether the lookups of those others have been requested.
-    is_identifying: bool,
     pub(super) touches: Vec<ItemChange>,
     /// Attribution for the change feed.
     pub(super) origin: Origin,
@@ -23,7 +21,6 @@ impl Appends {
         Self {
             audit,
             identified: Vec::new(),
-            is_identifying: false,
             touches: Vec::new(),
             origin: Origin::default(),
             touches_written: 0,
@@ -44,33 +41,20 @@ impl Appends {
         }
     }
 
-    /// Call it when the command is complete. It first returns the lookups that the audit entry's subjects need, and the
-    /// next call takes their results.
-    pub(super) fn identify_subjects(&mut self, reads: &ReadSet) -> Vec<Lookup> {
-        let has_results = std::mem::take(&mut self.is_identifying);
-        let Some(pending) = self.pending_subjects() else {
-            return Vec::new();
+    /// Finds the accounts and rooms that the audit entry is about. Call it when the command is complete.
+    pub(super) fn identify_subjects(&mut self, state: &State) {
+        let Some(mut pending) = self.pending_subjects().map(std::mem::take) else {
+            return;
         };
-
-        if has_results {
-            let pending = std::mem::take(pending);
-            self.identified
-                .extend(pending.into_iter().filter_map(|one| one.identified(reads)));
-            return Vec::new();
-        }
 
         pending.sort_unstable();
         pending.dedup();
-        if pending.len() > MAX_SUBJECTS {
-            self.audit
-                .iter_mut()
-                .for_each(|entry| entry.subjects = None);
-            return Vec::new();
+        if pending.len() <= MAX_SUBJECTS {
+            let identified = pending.into_iter().filter_map(|one| one.identified(state));
+            self.identified.extend(identified);
+        } else if let Some(entry) = &mut self.audit {
+            entry.subjects = None;
         }
-
-        let lookups = Vec::from_iter(pending.iter().map(Subject::lookup));
-        self.is_identifying = !lookups.is_empty();
-        lookups
     }
 
     /// Taken after all effects, so that the entry includes their notes.

@@ -4,16 +4,18 @@
 //! Routes and pages also check scopes, to fail early. This check additionally prevents privilege
 //! escalation: a caller who can change accounts could otherwise take over an administrator's.
 
+use std::sync::Arc;
+
 use hearth_base::formats::{self, Since};
-use hearth_base::jid::{BareJid, Domain, Localpart};
+use hearth_base::jid::Localpart;
 use hearth_base::scopes::{Area, Scope};
 use serde::{Deserialize, Serialize};
 
 use crate::issuer::{Issuer, Provenance};
 use crate::permissions::Permissions;
 use crate::{
-    Command, Context, FormatRules, Lookup, ReadSet, Refusal, devices, files, groups, identities,
-    keys, lockouts, messages, properties, rooms, sessions, users, webhooks,
+    Command, Context, FormatRules, Refusal, State, devices, files, groups, identities, keys,
+    lockouts, messages, properties, rooms, sessions, users, webhooks,
 };
 
 /// Properties that control API access or protect passwords, including all keys below them. Only
@@ -83,20 +85,11 @@ impl Authority {
         }
     }
 
-    /// This authority as a log entry under these rules can state it.
-    #[must_use]
-    pub fn under(&self, rules: FormatRules) -> Self {
-        match self {
-            Self::Administrator(_) if !rules.records_issuers() => Self::Full,
-            other => other.clone(),
-        }
-    }
-
     /// What a key or a login token records if this caller issues it. `name` is the caller's name in the
     /// audit log.
-    pub(crate) fn provenance(&self, name: &str, reads: &ReadSet) -> Provenance {
+    pub(crate) fn provenance(&self, name: &str, state: &State) -> Provenance {
         let keys = match self {
-            Self::Key(own) => reads.key(own).map(|key| key.issuing_keys_with(own)),
+            Self::Key(own) => state.keys.get(own).map(|key| key.issuing_keys_with(own)),
             _ => None,
         };
         Provenance {
@@ -108,61 +101,32 @@ impl Authority {
         }
     }
 
-    /// The lookups that [`Self::check`] needs.
-    pub(crate) fn lookups(&self, command: &Command, cx: &Context) -> Vec<Lookup> {
-        let mut lookups = match self {
-            Self::Full | Self::Deleted => return Vec::new(),
-            Self::Administrator(name) => {
-                return vec![
-                    Lookup::User(name.clone()),
-                    Lookup::IsLocked(name.clone()),
-                    is_admin(name, &cx.domain),
-                ];
-            }
-            Self::Key(name) => vec![Lookup::Key(name.clone())],
-            Self::DelegatedAdmin(name) => {
-                vec![Lookup::User(name.clone()), Lookup::IsLocked(name.clone())]
-            }
-            Self::Anonymous => Vec::new(),
-        };
-
-        for name in accounts(cx, command) {
-            lookups.extend([is_admin(&name, &cx.domain), Lookup::User(name)]);
-        }
-        lookups.extend(groups(command).map(|name| Lookup::IsAdminGroup(name.clone())));
-        lookups.extend(changed_keys(command, cx.rules()));
-        if can_remove_files(command, cx.rules()) {
-            lookups.extend(Lookup::RETENTIONS);
-        }
-        lookups
-    }
-
     /// Checks that this caller may execute the command.
     ///
     /// # Errors
     /// See [`Refusal`].
-    pub fn check(&self, command: &Command, reads: &ReadSet, cx: &Context) -> Result<(), Refusal> {
+    pub fn check(&self, command: &Command, state: &State, cx: &Context) -> Result<(), Refusal> {
         match self {
             Self::Full => return Ok(()),
             Self::Deleted => return Err(Refusal::KeyRevoked),
             Self::Administrator(name) => {
-                let is_active = reads.user(name).is_some() && !reads.is_locked(name);
-                let has_role = is_active && reads.is(&is_admin(name, &cx.domain));
+                let is_active = state.users.contains(name) && !state.lockouts.contains(name);
+                let has_role = is_active && state.properties.is_admin(name, &cx.domain);
                 return has_role.then_some(()).ok_or(Refusal::AdministratorRevoked);
             }
             Self::Key(_) | Self::DelegatedAdmin(_) | Self::Anonymous => {}
         }
 
         let accounts = accounts(cx, command);
-        self.check_role(command, &accounts, reads, cx)?;
-        let Some(own) = self.permissions(reads, cx)? else {
+        self.check_role(command, &accounts, state, cx)?;
+        let Some(own) = self.permissions(state, cx)? else {
             return Ok(());
         };
 
         let needed = scopes(command, cx.rules());
         check_scopes(own, &needed, cx.rules())?;
-        check_account_limit(own, command, &needed, &accounts, reads, cx)?;
-        check_escalation(own, command, &accounts, reads, cx)
+        check_account_limit(own, command, &needed, &accounts, state, cx)?;
+        check_escalation(own, command, &accounts, state, cx)
     }
 
     /// Refuses what no scope allows. A limited administrator is refused only what controls access,
@@ -171,24 +135,24 @@ impl Authority {
         &self,
         command: &Command,
         accounts: &[Localpart],
-        reads: &ReadSet,
+        state: &State,
         cx: &Context,
     ) -> Result<(), Refusal> {
-        let is_admin_account = |name| reads.is(&is_admin(name, &cx.domain));
+        let is_admin_account = |name| state.properties.is_admin(name, &cx.domain);
         // Joining the administrators' group makes a user an administrator.
-        let makes_admins = |name: &String| reads.is(&Lookup::IsAdminGroup(name.clone()));
+        let makes_admins = |name: &String| state.properties.is_admin_group(name);
         let controls_access = groups(command).any(makes_admins)
             || accounts.iter().any(is_admin_account)
             || is_guarded(command, cx.rules());
 
-        if self.is_limited_admin(reads, cx) {
+        if self.is_limited_admin(state, cx) {
             return match controls_access {
                 true => Err(Refusal::AdministratorLimited),
                 false => Ok(()),
             };
         }
 
-        let removes_retained_files = can_remove_files(command, cx.rules()) && reads.has_retention();
+        let removes_retained_files = can_remove_files(command, cx.rules()) && state.has_retention();
         match controls_access || removes_retained_files || needs_administrator(command) {
             true => Err(Refusal::AdministratorsOnly),
             false => Ok(()),
@@ -196,33 +160,37 @@ impl Authority {
     }
 
     /// Whether the caller has that role. It may have expired.
-    fn is_limited_admin(&self, reads: &ReadSet, cx: &Context) -> bool {
+    fn is_limited_admin(&self, state: &State, cx: &Context) -> bool {
         let Self::DelegatedAdmin(name) = self else {
             return false;
         };
 
-        let permissions = reads
-            .user(name)
+        let permissions = state
+            .users
+            .get(name)
             .and_then(|user| user.permissions.as_deref());
         cx.rules().limits_administrators() && permissions.is_some_and(|own| own.administrator)
     }
 
     /// The caller's current permissions. `None` if scopes do not apply: for full authority and for
     /// self-registration.
-    fn permissions<'f>(
+    fn permissions<'s>(
         &self,
-        reads: &'f ReadSet,
+        state: &'s State,
         cx: &Context,
-    ) -> Result<Option<&'f Permissions>, Refusal> {
+    ) -> Result<Option<&'s Permissions>, Refusal> {
         let (permissions, revoked) = match self {
             Self::Full | Self::Administrator(_) | Self::Anonymous => return Ok(None),
             Self::Deleted => (None, Refusal::KeyRevoked),
             Self::Key(name) => {
-                let key = reads.key(name).filter(|key| !key.is_paused);
+                let key = state.keys.get(name).filter(|key| !key.is_paused);
                 (key.map(|key| &key.permissions), Refusal::KeyRevoked)
             }
             Self::DelegatedAdmin(name) => {
-                let user = reads.user(name).filter(|_| !reads.is_locked(name));
+                let user = state
+                    .users
+                    .get(name)
+                    .filter(|_| !state.lockouts.contains(name));
                 (
                     user.and_then(|user| user.permissions.as_deref()),
                     Refusal::DelegationRevoked,
@@ -250,7 +218,7 @@ fn check_account_limit(
     command: &Command,
     needed: &[Scope],
     accounts: &[Localpart],
-    reads: &ReadSet,
+    state: &State,
     cx: &Context,
 ) -> Result<(), Refusal> {
     let Some(account) = &own.account else {
@@ -267,7 +235,7 @@ fn check_account_limit(
         && let Command::Messages(messages::Command::Post(post)) = command
         && let messages::Recipient::Room(to) = &post.to
     {
-        to.check_account_key(cx, &post.from, reads)?;
+        to.check_account_key(cx, &post.from, state)?;
     }
     Ok(())
 }
@@ -277,12 +245,12 @@ fn check_escalation(
     own: &Permissions,
     command: &Command,
     accounts: &[Localpart],
-    reads: &ReadSet,
+    state: &State,
     cx: &Context,
 ) -> Result<(), Refusal> {
     // A caller who sets a delegated administrator's password can log in as them, bypassing an
     // API key's rate limit.
-    let permissions_of = |name| reads.user(name)?.permissions.as_deref();
+    let permissions_of = |name: &Localpart| state.users.get(name)?.permissions.as_deref();
     let changes_stronger_account = accounts
         .iter()
         .filter_map(permissions_of)
@@ -291,10 +259,8 @@ fn check_escalation(
         .filter(|theirs| theirs.administrator || !only_chats(command, cx.rules()))
         .any(|theirs| own.rate.is_some() || !own.covers(theirs));
 
-    let key_lookup = changed_keys(command, cx.rules());
-    let mut changed_or_granted = key_lookup
-        .iter()
-        .flat_map(|lookup| reads.keys(lookup))
+    let mut changed_or_granted = changed_keys(command, &state.keys, cx.rules())
+        .into_iter()
         .map(|key| &key.permissions)
         .chain(granted_permissions(command));
 
@@ -302,10 +268,6 @@ fn check_escalation(
         return Err(Refusal::ExceedsOwnPermissions);
     }
     Ok(())
-}
-
-fn is_admin(name: &Localpart, domain: &Domain) -> Lookup {
-    Lookup::IsAdmin(BareJid::new(Some(name), domain))
 }
 
 /// The scopes that allow a command; any one of them is enough. Empty if it needs none.
@@ -518,17 +480,23 @@ fn granted_permissions(command: &Command) -> Option<&Permissions> {
     }
 }
 
-/// The lookup of the existing API keys whose permissions the caller must have.
-fn changed_keys(command: &Command, rules: FormatRules) -> Option<Lookup> {
+/// The existing API keys whose permissions the caller must have.
+fn changed_keys<'k>(
+    command: &'k Command,
+    all: &'k keys::Keys,
+    rules: FormatRules,
+) -> Vec<&'k Arc<keys::Key>> {
     use keys::Command::{Delete, DeleteKeepingKeys, DeleteWithIssued, Rotate, Update};
     match command {
         Command::Keys(Rotate { name, .. } | DeleteKeepingKeys(name)) => {
-            Some(Lookup::Key(name.clone()))
+            Vec::from_iter(all.get(name))
         }
         Command::Keys(Update { name, .. } | Delete(name)) if rules.protects_stronger_keys() => {
-            Some(Lookup::Key(name.clone()))
+            Vec::from_iter(all.get(name))
         }
-        Command::Keys(DeleteWithIssued(name)) => Some(Lookup::KeyWithIssued(name.clone())),
-        _ => None,
+        Command::Keys(DeleteWithIssued(name)) => {
+            all.with_issued(name).map(|(_, key)| key).collect()
+        }
+        _ => Vec::new(),
     }
 }

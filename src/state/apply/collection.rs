@@ -1,7 +1,6 @@
 //! The interface of a collection, which is one part of the replicated state.
 //!
-//! Collections do not call each other. A command declares lookups, which run before it, and
-//! afterwards other collections react to its effects.
+//! A command reads any collection, but changes only its own. Afterwards, other collections react to its effects.
 
 use std::sync::Arc;
 
@@ -13,10 +12,12 @@ use serde::{Deserialize, Serialize};
 use crate::audit::Span;
 use crate::changes::ItemChange;
 use crate::encoding::DecodeError;
+use crate::issuer::Provenance;
 use crate::jobs::Batch;
 use crate::messages::Message;
+use crate::quotas::QuotaLimits;
 use crate::util::vec;
-use crate::{Effect, Event, FormatRules, Item, Lookup, LookupResult, ReadSet, Refusal, Reply};
+use crate::{Effect, Event, FormatRules, Item, Refusal, Reply, State};
 
 /// The log entry that is being applied.
 #[derive(Clone, Debug)]
@@ -32,9 +33,27 @@ pub struct Context {
     pub format: u8,
     /// See [`Context::new_id`].
     pub id_offset: u64,
+    /// The limits that the entry carries. They apply only to its own command: not to the parts of an atomic change
+    /// or a job, and not to effects and offered messages.
+    pub quotas: QuotaLimits,
+    /// What a new API key or login token records. `None` for other commands, and before format 4.
+    pub provenance: Option<Provenance>,
 }
 
 impl Context {
+    /// An entry without quotas, in a cluster that was never rewound.
+    pub fn new(index: u64, at: Timestamp, domain: Domain, format: u8) -> Self {
+        Self {
+            index,
+            at,
+            domain,
+            format,
+            id_offset: 0,
+            quotas: QuotaLimits::default(),
+            provenance: None,
+        }
+    }
+
     /// The id of something that the entry creates and that clients refer to. It is the log index until a
     /// [rewind](crate::nodes::Rewind), after which indexes repeat.
     pub fn new_id(&self) -> u64 {
@@ -69,24 +88,6 @@ pub type Records<'a> = Box<dyn Iterator<Item = Vec<u8>> + Send + 'a>;
 pub trait Collection: Clone + Default + Send + Sync + 'static {
     type Command: Send + 'static;
 
-    /// The lookups in other collections that `command` depends on.
-    fn lookups(cx: &Context, command: &Self::Command) -> Vec<Lookup> {
-        let _ = (cx, command);
-        Vec::new()
-    }
-
-    /// Resolves a lookup for another collection.
-    fn lookup(&self, lookup: &Lookup) -> LookupResult {
-        let _ = lookup;
-        LookupResult::Unknown
-    }
-
-    /// Resolves a lookup that names a user by JID. `user` is `None` if that JID is not local.
-    fn lookup_for_user(&self, user: Option<Localpart>, lookup: &Lookup) -> LookupResult {
-        let _ = (user, lookup);
-        LookupResult::Unknown
-    }
-
     /// The input for an item's entity tag: everything about it that a client can read or change.
     /// `None` if there is no such item.
     fn content(&self, item: &Item) -> Option<Vec<u8>> {
@@ -94,7 +95,8 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
         None
     }
 
-    /// Executes a command, given the results of its lookups.
+    /// Executes a command. It reads its own collection through `self`, because that is empty in `state`, as it is
+    /// for every method of `State`. It must not read the audit log or the feed there, whose appends can be outstanding.
     ///
     /// # Errors
     /// A [`Refusal`]; then nothing has changed.
@@ -102,7 +104,7 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
         &mut self,
         cx: &Context,
         command: Self::Command,
-        read_set: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal>;
 
     /// Reacts to a change in another collection. See [`Effect`] for which collections follow which
@@ -112,14 +114,14 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
         Output::default()
     }
 
-    /// Delivers messages that other collections have offered, given the results of their lookups.
+    /// Delivers messages that other collections have offered. `state` is as for [`Collection::execute`].
     fn deliver_offered(
         &mut self,
         cx: &Context,
         messages: Vec<Arc<Message>>,
-        read_set: &ReadSet,
+        state: &State,
     ) -> Output {
-        let _ = (cx, messages, read_set);
+        let _ = (cx, messages, state);
         Output::default()
     }
 
@@ -133,7 +135,7 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
     }
 
     /// What the changes since [`Collection::track`] mean for items of the feed that are computed from
-    /// several collections. Used if [`FormatRules::reports_shared_rosters`].
+    /// several collections. Used if `FormatRules::reports_shared_rosters`.
     fn derived_effects(&self, cx: &Context) -> Vec<Effect> {
         let _ = cx;
         Vec::new()
@@ -172,44 +174,25 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
     /// The bytes are not such a record.
     fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError>;
 
-    /// Resolves the lookups of a transaction.
-    fn resolve(&self, cx: &Context, lookups: Vec<Lookup>) -> Report {
-        let resolve = |lookup| {
-            let result = match &lookup {
-                Lookup::Content(item) => LookupResult::Content(self.content(item)),
-                Lookup::Privacy { owner: jid, .. }
-                | Lookup::Contact { owner: jid, .. }
-                | Lookup::IsAdmin(jid) => self.lookup_for_user(cx.username(jid), &lookup),
-                lookup => self.lookup(lookup),
-            };
-            (lookup, result)
-        };
-        let results =
-            formats::with_format(cx.format, || lookups.into_iter().map(resolve).collect());
-        Report::LookupResults(results)
-    }
-
     /// Executes a task of a transaction. Table writes use the format of the entry.
-    fn perform(&mut self, cx: &Context, task: Task<Self::Command>) -> Report {
+    ///
+    /// # Errors
+    /// The task's command is refused.
+    fn perform(
+        &mut self,
+        cx: &Context,
+        task: Task<Self::Command>,
+        state: &State,
+    ) -> Result<Output, Refusal> {
         formats::with_format(cx.format, || match task {
-            Task::Lookup(lookups) => self.resolve(cx, lookups),
-            Task::Execute(command, read_set) => {
-                Report::Output(self.with_tracking(cx, |own| own.execute(cx, command, &read_set)))
+            Task::Execute(command) => self.with_tracking(cx, |own| own.execute(cx, command, state)),
+            // Executed on a copy, only to find out whether the collection refuses it too.
+            Task::Refuse(command, refusal) => {
+                self.clone().execute(cx, command, state).and(Err(refusal))
             }
-            Task::Refuse(command, read_set, refusal) => {
-                // Executed on a copy, only to find out whether the collection refuses it too.
-                let on_copy = self.clone().execute(cx, command, &read_set);
-                Report::Output(on_copy.and(Err(refusal)))
-            }
-            Task::Deliver(messages, read_set) => {
-                Report::Output(Ok(self.deliver_offered(cx, messages, &read_set)))
-            }
-            Task::Follow(effect) if effect.is_traffic() => {
-                Report::Output(Ok(self.on_effect(cx, effect)))
-            }
-            Task::Follow(effect) => {
-                Report::Output(self.with_tracking(cx, |own| Ok(own.on_effect(cx, effect))))
-            }
+            Task::Deliver(messages) => Ok(self.deliver_offered(cx, messages, state)),
+            Task::Follow(effect) if effect.is_traffic() => Ok(self.on_effect(cx, effect)),
+            Task::Follow(effect) => self.with_tracking(cx, |own| Ok(own.on_effect(cx, effect))),
         })
     }
 }
@@ -217,28 +200,11 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
 /// The work that a transaction assigns to one collection.
 #[derive(Debug)]
 pub enum Task<C> {
-    Lookup(Vec<Lookup>),
-    Execute(C, ReadSet),
+    Execute(C),
     /// Refuses a command. The collection's own refusal takes precedence (RFC 9110 §13.2.1).
-    Refuse(C, ReadSet, Refusal),
+    Refuse(C, Refusal),
     Follow(Effect),
-    Deliver(Vec<Arc<Message>>, ReadSet),
-}
-
-impl<C> Task<C> {
-    pub(crate) fn is_change(&self) -> bool {
-        matches!(
-            self,
-            Self::Execute(..) | Self::Follow(_) | Self::Deliver(..)
-        )
-    }
-}
-
-/// The result of a [`Task`].
-#[derive(Debug)]
-pub enum Report {
-    LookupResults(Vec<(Lookup, LookupResult)>),
-    Output(Result<Output, Refusal>),
+    Deliver(Vec<Arc<Message>>),
 }
 
 /// The result of a change.

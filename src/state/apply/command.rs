@@ -5,7 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Collection, Effect, Lookup, ReadSet, Refusal, Task};
+use crate::{Effect, Refusal, Task};
 
 macro_rules! commands {
     ($($module:ident: $Collection:ident = $number:literal,)*) => {
@@ -34,15 +34,6 @@ macro_rules! commands {
             )*
         }
 
-        impl Command {
-            /// The lookups in other collections that must run before the command is executed.
-            pub fn lookups(&self, cx: &crate::Context) -> Vec<Lookup> {
-                match self {
-                    $(Self::$Collection(command) => crate::$module::$Collection::lookups(cx, command),)*
-                }
-            }
-        }
-
         /// A step of a transaction: a task for one of the collections.
         #[derive(Debug)]
         pub enum Step {
@@ -50,21 +41,13 @@ macro_rules! commands {
         }
 
         impl Step {
-            pub fn lookup(collection: CollectionId, lookups: Vec<Lookup>) -> Self {
-                match collection {
-                    $(CollectionId::$Collection => Self::$Collection(Task::Lookup(lookups)),)*
-                }
-            }
-
-            pub fn execute(command: Command, reads: ReadSet) -> Self {
+            /// Executes the command, unless a check has refused it.
+            pub fn execute(command: Command, allowed: Result<(), Refusal>) -> Self {
                 match command {
-                    $(Command::$Collection(command) => Self::$Collection(Task::Execute(command, reads)),)*
-                }
-            }
-
-            pub fn refuse(command: Command, reads: ReadSet, refusal: Refusal) -> Self {
-                match command {
-                    $(Command::$Collection(command) => Self::$Collection(Task::Refuse(command, reads, refusal)),)*
+                    $(Command::$Collection(command) => Self::$Collection(match allowed {
+                        Ok(()) => Task::Execute(command),
+                        Err(refusal) => Task::Refuse(command, refusal),
+                    }),)*
                 }
             }
 
@@ -78,13 +61,6 @@ macro_rules! commands {
             pub fn collection(&self) -> CollectionId {
                 match self {
                     $(Self::$Collection(_) => CollectionId::$Collection,)*
-                }
-            }
-
-            /// The collection that the step may change.
-            pub fn changes(&self) -> Option<CollectionId> {
-                match self {
-                    $(Self::$Collection(task) => task.is_change().then_some(CollectionId::$Collection),)*
                 }
             }
         }

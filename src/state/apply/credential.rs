@@ -8,8 +8,9 @@ use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
 use crate::keys::{Digest, Key};
+use crate::properties::SHARED_SECRET;
 use crate::users::User;
-use crate::{Authority, Lookup, ReadSet, Refusal};
+use crate::{Authority, Refusal, State};
 
 /// Identifies what a caller has authenticated with. The [`Authority`] says whose it is.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -53,32 +54,27 @@ impl Credential {
         Self::of(Timestamp(0), hash.as_ref())
     }
 
-    /// What [`Self::check`] needs besides the lookups of the authority.
-    pub(crate) fn lookups(authority: &Authority) -> &'static [Lookup] {
-        match authority {
-            Authority::Full => &[Lookup::SharedSecret, Lookup::HasMigratedSecret],
-            _ => &[],
-        }
-    }
-
     pub(crate) fn check(
         self,
         authority: &Authority,
-        reads: &ReadSet,
+        state: &State,
         at: Timestamp,
     ) -> Result<(), Refusal> {
         let is_valid = match authority {
             // A request that was under way during the upgrade names the plain secret, which the state no longer has.
-            Authority::Full if reads.is(&Lookup::HasMigratedSecret) => true,
-            Authority::Full => self == Self::of_shared_secret(reads.text(&Lookup::SharedSecret)),
-            Authority::Key(name) => reads.key(name).is_some_and(|key| {
+            Authority::Full if state.properties.secret_migrated_at().is_some() => true,
+            Authority::Full => {
+                self == Self::of_shared_secret(state.properties.value(SHARED_SECRET))
+            }
+            Authority::Key(name) => state.keys.get(name).is_some_and(|key| {
                 let previous = key.previous.iter().filter(|(_, until)| at < *until);
                 let mut secrets =
                     std::iter::once(&key.secret).chain(previous.map(|(secret, _)| secret));
                 secrets.any(|secret| self == Self::of_key_secret(key, secret))
             }),
-            Authority::Administrator(name) | Authority::DelegatedAdmin(name) => reads
-                .user(name)
+            Authority::Administrator(name) | Authority::DelegatedAdmin(name) => state
+                .users
+                .get(name)
                 .is_some_and(|user| self == Self::of_account(user)),
             Authority::Anonymous | Authority::Deleted => false,
         };

@@ -12,40 +12,22 @@ use crate::groups::{Command as Groups, Definition, Group, Role};
 use crate::lockouts::Command as Lockouts;
 use crate::users::{Changes, Command as Users, Entry, User};
 use crate::vcards::{Command as Vcards, SplitVcard};
-use crate::{Command, Lookup, ReadSet, Refusal};
-
-/// The lookups that [`check`] needs.
-pub(crate) fn lookups(command: &Command) -> Vec<Lookup> {
-    let mut lookups = Vec::new();
-    if let Some(name) = account(command) {
-        lookups.push(Lookup::User(name.clone()));
-    }
-    if let Command::Groups(command) = command {
-        lookups.extend(groups(command).map(|name| Lookup::Group(name.clone())));
-        if let Groups::SetMemberships { jid, .. } = command {
-            lookups.push(Lookup::GroupsOf(jid.clone()));
-        }
-    }
-    if !lookups.is_empty() {
-        lookups.push(Lookup::HasDirectory);
-    }
-    lookups
-}
+use crate::{Command, Refusal, State};
 
 /// Refuses to change what the directory owns.
 ///
 /// # Errors
 /// [`Refusal::InDirectory`]
-pub(crate) fn check(command: &Command, reads: &ReadSet) -> Result<(), Refusal> {
+pub(crate) fn check(command: &Command, state: &State) -> Result<(), Refusal> {
     let owner = match command {
-        Command::Groups(command) => group_owner(command, reads),
+        Command::Groups(command) => group_owner(command, state),
         command => account(command).and_then(|name| {
-            let user = reads.user(name)?;
+            let user = state.users.get(name)?;
             let entry = user.entry.as_ref()?;
             is_owned(command, user, entry).then_some(&*entry.dn)
         }),
     };
-    match owner.filter(|_| reads.is(&Lookup::HasDirectory)) {
+    match owner.filter(|_| state.properties.has_directory()) {
         Some(dn) => Err(Refusal::InDirectory(dn.to_string())),
         None => Ok(()),
     }
@@ -111,8 +93,8 @@ fn groups(command: &Groups) -> Box<dyn Iterator<Item = &String> + '_> {
     }
 }
 
-fn group_owner<'f>(command: &Groups, reads: &'f ReadSet) -> Option<&'f str> {
-    let mut named = groups(command).filter_map(|name| reads.group(name));
+fn group_owner<'s>(command: &Groups, state: &'s State) -> Option<&'s str> {
+    let mut named = groups(command).filter_map(|name| state.groups.get(name));
     let is_owned = |group: &Group| {
         let entry = group.entry.as_ref()?;
         let is_owned = match command {
@@ -133,10 +115,11 @@ fn group_owner<'f>(command: &Groups, reads: &'f ReadSet) -> Option<&'f str> {
         let Groups::SetMemberships { jid, groups } = command else {
             return None;
         };
-        let all = reads.groups_of(jid).iter();
-        let mut left = all.filter(|(name, _)| !groups.iter().any(|kept| **kept == **name));
-        left.find(|(_, group)| group.entry.is_some())
-            .map(|(_, group)| group)
+        let joined = state.groups.of(jid);
+        joined
+            .filter(|name| !groups.iter().any(|kept| **kept == ***name))
+            .filter_map(|name| state.groups.get(name))
+            .find(|group| group.entry.is_some())
     });
     found?.entry.as_ref().map(|entry| &*entry.dn)
 }

@@ -1,10 +1,9 @@
-//! How a log entry is applied: commands, their lookups and effects, and the checks around them.
+//! How a log entry is applied: commands, their effects, and the checks around them.
 //!
 //! ```text
 //! transaction         the steps of applying one entry, in order
 //! proposal, command   what an entry contains
 //! collection          the interface that every collection implements
-//! lookups             how a command reads other collections
 //! effect              how a change propagates to other collections
 //! offers              the messages that rooms and nodes send as a result
 //! event               changes that clients may need to be notified of
@@ -27,7 +26,6 @@ pub(crate) mod effect;
 pub(crate) mod event;
 pub(crate) mod exceeded;
 mod ldap_ownership;
-pub(crate) mod lookups;
 mod offers;
 pub(crate) mod precondition;
 pub(crate) mod proposal;

@@ -3,14 +3,11 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use crate::messages::{MAX_MESSAGES_PER_COMMAND, Message, Posted, offer_lookups};
-use crate::{Context, Lookup};
+use crate::messages::{MAX_MESSAGES_PER_COMMAND, Message, Posted};
 
 #[derive(Debug, Default)]
 pub(super) struct Offers {
     queue: VecDeque<Arc<Message>>,
-    /// The batch whose lookups are being resolved.
-    batch: Vec<Arc<Message>>,
     /// Whether the next output is that of a batch.
     is_delivering: bool,
     tally: Posted,
@@ -21,20 +18,12 @@ impl Offers {
         self.queue.push_back(message);
     }
 
-    /// Begins the next batch, and returns its lookups.
-    pub(super) fn begin_batch(&mut self, cx: &Context) -> Vec<Lookup> {
-        let count = self.queue.len().min(MAX_MESSAGES_PER_COMMAND);
-        self.batch = self.queue.drain(..count).collect();
-        let mut lookups = offer_lookups(cx, &self.batch);
-        lookups.sort_unstable();
-        lookups.dedup();
-        lookups
-    }
-
-    /// The batch that has been begun, for its delivery.
+    /// The next batch to deliver.
     pub(super) fn take_batch(&mut self) -> Option<Vec<Arc<Message>>> {
-        self.is_delivering = !self.batch.is_empty();
-        self.is_delivering.then(|| std::mem::take(&mut self.batch))
+        let count = self.queue.len().min(MAX_MESSAGES_PER_COMMAND);
+        self.is_delivering = count > 0;
+        self.is_delivering
+            .then(|| self.queue.drain(..count).collect())
     }
 
     /// Counts the reply to a batch. Returns false if no batch was being delivered.

@@ -9,7 +9,7 @@ use hearth_base::secrets::ScramHash;
 use serde::{Deserialize, Serialize};
 
 use crate::rooms::Address;
-use crate::{CollectionId, Lookup, ReadSet, State, encoding};
+use crate::{CollectionId, State};
 
 /// A resource that has an entity tag.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -51,33 +51,12 @@ pub enum Item {
 }
 
 impl Item {
-    /// [`Item::Account`], or only the user's record in a format that lacks it.
-    pub fn account(state: &State, name: &Localpart, domain: &Domain) -> Self {
-        let account = Self::Account((name.clone(), domain.clone()));
-        match account.is_supported_in(state) {
-            true => account,
-            false => Self::User(name.clone()),
-        }
+    pub fn account(name: &Localpart, domain: &Domain) -> Self {
+        Self::Account((name.clone(), domain.clone()))
     }
 
-    /// Whether the format that the cluster writes can represent it in a log entry.
-    pub fn is_supported_in(&self, state: &State) -> bool {
-        encoding::encode(state.nodes.format(), self).is_ok()
-    }
-
-    /// The boolean lookups whose results the tag covers, in addition to the content.
-    fn flags(&self) -> Vec<Lookup> {
-        match self {
-            Self::Account((name, domain)) => vec![
-                Lookup::IsLocked(name.clone()),
-                Lookup::IsAdmin(BareJid::new(Some(name), domain)),
-            ],
-            _ => Vec::new(),
-        }
-    }
-
-    /// The results of [`Item::flags`] outside a transaction.
-    fn flags_in(&self, state: &State) -> Vec<bool> {
+    /// What the tag covers of other collections, in addition to the content.
+    fn flags(&self, state: &State) -> Vec<bool> {
         match self {
             Self::Account((name, domain)) => vec![
                 state.lockouts.contains(name),
@@ -168,27 +147,16 @@ impl Precondition {
         }
     }
 
-    pub(crate) fn lookups(&self) -> impl Iterator<Item = Lookup> {
-        let content = self.item.clone().map(Lookup::Content);
-        self.item.iter().flat_map(Item::flags).chain(content)
-    }
-
-    /// Whether it holds, given the results of its lookups.
-    pub(crate) fn holds(&self, reads: &ReadSet) -> bool {
-        self.allows(self.item.as_ref().and_then(|item| {
-            let mut content = reads.content(item)?.to_vec();
-            content.extend(item.flags().iter().map(|flag| u8::from(reads.is(flag))));
-            Some(self.key.tag(&content))
-        }))
-    }
-
     /// Whether it holds in this state.
     pub fn holds_in(&self, state: &State) -> bool {
-        let tag = |item| state.tag(&self.key, item);
-        self.allows(self.item.as_ref().and_then(tag))
+        self.holds(state, state.nodes.format())
     }
 
-    fn allows(&self, current: Option<Tag>) -> bool {
+    /// Whether it holds for an entry of this format, which can be older than the cluster's.
+    pub(crate) fn holds(&self, state: &State, format: u8) -> bool {
+        let tag = |item| state.tag_in(format, &self.key, item);
+        let current = self.item.as_ref().and_then(tag);
+
         let is_matched = |tags: &Tags| tags.has(current);
         self.if_match.as_ref().is_none_or(is_matched)
             && !self.if_none_match.as_ref().is_some_and(is_matched)
@@ -198,8 +166,12 @@ impl Precondition {
 impl State {
     /// The entity tag of an item, if it exists.
     pub fn tag(&self, key: &TagKey, item: &Item) -> Option<Tag> {
-        let mut content = formats::with_format(self.nodes.format(), || self.content(item))?;
-        content.extend(item.flags_in(self).into_iter().map(u8::from));
+        self.tag_in(self.nodes.format(), key, item)
+    }
+
+    fn tag_in(&self, format: u8, key: &TagKey, item: &Item) -> Option<Tag> {
+        let mut content = formats::with_format(format, || self.content(item))?;
+        content.extend(item.flags(self).into_iter().map(u8::from));
         Some(key.tag(&content))
     }
 }

@@ -44,6 +44,14 @@ pub struct Proposal {
     pub credential: Option<Credential>,
 }
 
+/// One command of an atomic change or of a job, with the audit entry and precondition that its own proposal would have.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Part {
+    pub command: Command,
+    pub audit: Option<audit::NewEntry>,
+    pub precondition: Option<Box<Precondition>>,
+}
+
 /// A proposal as it is stored in the log.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct LogEntry {

@@ -3,9 +3,8 @@
 use proptest::prelude::*;
 
 use super::Change;
-use crate::jobs::Request;
 use crate::testing::arbitrary;
-use crate::{Command, communication_rules, groups, properties, rooms, shared_bookmarks};
+use crate::{Command, Part, communication_rules, groups, properties, rooms, shared_bookmarks};
 
 #[inline]
 pub fn command() -> BoxedStrategy<Command> {
@@ -17,7 +16,7 @@ pub fn command() -> BoxedStrategy<Command> {
         2 => properties::arbitrary::command().prop_map(Command::Properties),
         1 => arbitrary::admins().prop_map(Command::Properties),
     ];
-    let request = (part, any::<bool>()).prop_map(|(command, is_audited)| Request {
+    let request = (part, any::<bool>()).prop_map(|(command, is_audited)| Part {
         command,
         audit: is_audited.then(|| arbitrary::audit_entry("a part".into())),
         precondition: None,

@@ -15,8 +15,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::lockout::{AdminAccess, AdminLockout};
 use crate::encoding::DecodeError;
-use crate::jobs::Request;
-use crate::{Collection, Context, Output, ReadSet, Records, Refusal, lockouts, users};
+use crate::{Collection, Context, Output, Part, Records, Refusal, State, lockouts, users};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
@@ -27,7 +26,7 @@ pub enum Command {
 /// The commands of an atomic change, in the order of their execution.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Change {
-    pub requests: Vec<Request>,
+    pub requests: Vec<Part>,
     /// Whether the caller accepts an [`AdminLockout`].
     pub allows_lockout: bool,
 }
@@ -74,7 +73,7 @@ impl Collection for Atomic {
     type Command = Command;
 
     /// Only a change that is a line of a job gets here.
-    fn execute(&mut self, _: &Context, _: Command, _: &ReadSet) -> Result<Output, Refusal> {
+    fn execute(&mut self, _: &Context, _: Command, _: &State) -> Result<Output, Refusal> {
         Err(Refusal::NotAtomic)
     }
 

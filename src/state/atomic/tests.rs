@@ -6,7 +6,7 @@ use crate::testing::{World, arbitrary, empty};
 use crate::{CollectionId, State, groups, properties};
 
 fn change(commands: impl IntoIterator<Item = crate::Command>, allows_lockout: bool) -> Change {
-    let request = |command| Request {
+    let request = |command| Part {
         command,
         audit: None,
         precondition: None,

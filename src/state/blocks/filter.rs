@@ -1,7 +1,4 @@
 //! Applies the privacy lists of an account to its traffic with one peer.
-//!
-//! Readers of the state, commands and effects get the roster data in different ways, and all end up
-//! with a [`Filter`].
 
 use std::sync::Arc;
 
@@ -13,7 +10,7 @@ use crate::groups::{Groups, SharedGroupLinks};
 use crate::messages::Message;
 use crate::rosters::{Contact, Rosters, Subscription};
 use crate::sessions::Session;
-use crate::{Context, Effect, Lookup, LookupResult, Output, ReadSet, State};
+use crate::{Context, Effect, Output, State};
 
 /// The default filter allows everything.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -84,14 +81,14 @@ impl Filter {
 impl State {
     /// Allows everything if `owner` is not a user of `domain`.
     pub fn privacy_filter(&self, domain: &Domain, owner: &BareJid, peer: &Jid) -> Filter {
-        let name = owner.local_user(domain);
-        name.map_or_else(Filter::default, |name| self.filter_of(&name, owner, peer))
+        let filter = |name| self.filter_of(&self.rosters, name, owner, peer);
+        owner.local_name(domain).map(filter).unwrap_or_default()
     }
 
-    fn filter_of(&self, name: &str, owner: &BareJid, peer: &Jid) -> Filter {
+    fn filter_of(&self, rosters: &Rosters, name: &str, owner: &BareJid, peer: &Jid) -> Filter {
         let mut filter = Filter::new(owner, self.blocks.lists(name), peer);
         if filter.uses_roster() {
-            let contact = self.rosters.contact(name, &peer.bare);
+            let contact = rosters.contact(name, &peer.bare);
             filter.add_roster_item(contact, &self.groups.links(owner, &peer.bare));
         }
         filter
@@ -99,7 +96,7 @@ impl State {
 
     /// Whether the privacy list of a session allows a stanza from or to `peer`.
     pub fn session_allows(&self, session: &Session, peer: &Jid, kind: StanzaKind) -> bool {
-        let filter = self.filter_of(session.username(), &session.jid.bare, peer);
+        let filter = self.filter_of(&self.rosters, session.username(), &session.jid.bare, peer);
         filter.allows(Some(session), kind)
     }
 
@@ -108,78 +105,41 @@ impl State {
         let filter = self.privacy_filter(domain, &own.bare, peer);
         filter.lists.is_none() || filter.allows(self.sessions.get(own).map(Arc::as_ref), kind)
     }
-}
 
-/// What else [`ReadSet::privacy_filter`] needs, once the owner is known to have these lists.
-pub(crate) fn follow_up(
-    name: &Localpart,
-    owner: &BareJid,
-    peer: &BareJid,
-    lists: &Lists,
-) -> Vec<Lookup> {
-    let mut lookups = vec![Lookup::SessionsOf(name.clone())];
-    if lists.uses_roster() {
-        lookups.extend(roster_lookups(owner, peer));
-    }
-    lookups
-}
-
-fn roster_lookups(owner: &BareJid, peer: &BareJid) -> [Lookup; 2] {
-    [
-        Lookup::Contact {
-            owner: owner.clone(),
-            contact: peer.clone(),
-        },
-        Lookup::Shared {
-            user: owner.clone(),
-            other: peer.clone(),
-        },
-    ]
-}
-
-impl ReadSet {
-    fn privacy_lists(&self, owner: &BareJid, peer: &Jid) -> Option<&(Localpart, Arc<Lists>)> {
-        match self.get(&Lookup::privacy(owner, &peer.bare)) {
-            LookupResult::PrivacyLists(lists) => lists.as_ref(),
-            _ => None,
-        }
-    }
-
-    /// Needs [`Lookup::privacy`].
-    pub fn privacy_filter(&self, owner: &BareJid, peer: &Jid) -> Filter {
-        let Some((_, lists)) = self.privacy_lists(owner, peer) else {
-            return Filter::default();
+    /// The filter, and the sessions of its owner if they have lists.
+    fn filter_with_sessions(
+        &self,
+        cx: &Context,
+        rosters: &Rosters,
+        owner: &BareJid,
+        peer: &Jid,
+    ) -> (Filter, Vec<Arc<Session>>) {
+        let has_lists = |name: &Localpart| self.blocks.lists(name).is_some();
+        let Some(name) = cx.username(owner).filter(has_lists) else {
+            return (Filter::default(), Vec::new());
         };
-        let mut filter = Filter::new(owner, Some(lists), peer);
-        if filter.uses_roster()
-            && let [LookupResult::Contact(contact), LookupResult::Ties(ties)] =
-                roster_lookups(owner, &peer.bare).map(|lookup| self.get(&lookup))
-        {
-            filter.add_roster_item(contact.as_ref(), ties);
-        }
-        filter
+
+        let sessions = self.sessions.of(&name).cloned().collect();
+        (self.filter_of(rosters, &name, owner, peer), sessions)
     }
 
-    /// The filter, and the sessions of its owner if it can deny anything.
-    fn filter_with_sessions(&self, owner: &BareJid, peer: &Jid) -> (Filter, &[Arc<Session>]) {
-        let filter = self.privacy_filter(owner, peer);
-        let lists = self
-            .privacy_lists(owner, peer)
-            .filter(|_| filter.lists.is_some());
-        let sessions = lists.map(|(name, _)| self.sessions_of(name));
-        (filter, sessions.unwrap_or_default())
-    }
-
-    /// Whether no session of `owner` accepts subscription requests from `peer`.
-    pub(crate) fn rejects_requests(&self, owner: &BareJid, peer: &Jid) -> bool {
-        let (filter, sessions) = self.filter_with_sessions(owner, peer);
-        !filter.any_allows(sessions, StanzaKind::Other)
+    /// Whether no session of `owner` accepts subscription requests from `peer`. The rosters are a parameter because the
+    /// state lacks them while they execute a command.
+    pub(crate) fn rejects_requests(
+        &self,
+        cx: &Context,
+        rosters: &Rosters,
+        owner: &BareJid,
+        peer: &Jid,
+    ) -> bool {
+        let (filter, sessions) = self.filter_with_sessions(cx, rosters, owner, peer);
+        !filter.any_allows(&sessions, StanzaKind::Other)
     }
 
     /// Whether any session of `owner` denies messages from `peer`. A room relays an invitation to all
     /// sessions under its own address, so one objection has to be enough.
-    pub(crate) fn rejects_invitations(&self, owner: &BareJid, peer: &Jid) -> bool {
-        let (filter, sessions) = self.filter_with_sessions(owner, peer);
+    pub(crate) fn rejects_invitations(&self, cx: &Context, owner: &BareJid, peer: &Jid) -> bool {
+        let (filter, sessions) = self.filter_with_sessions(cx, &self.rosters, owner, peer);
         let denies = |session: Option<&Session>| !filter.allows(session, StanzaKind::Message);
         sessions.iter().any(|one| denies(Some(one))) || sessions.is_empty() && denies(None)
     }

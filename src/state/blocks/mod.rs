@@ -18,7 +18,6 @@ use std::sync::Arc;
 
 pub use filter::Filter;
 pub(crate) use filter::Filtering;
-pub(super) use filter::follow_up;
 use hearth_base::formats::Since;
 use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 use imbl::{OrdMap, OrdSet};
@@ -30,10 +29,7 @@ use serde::{Deserialize, Serialize};
 use super::encoding::{self, DecodeError};
 use super::messages::Message;
 use super::util::multimap::MultiMap;
-use super::{
-    Collection, Context, Effect, Event, Exceeded, Lookup, LookupResult, Output, ReadSet, Records,
-    Refusal,
-};
+use super::{Collection, Context, Effect, Event, Exceeded, Output, Records, Refusal, State};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
@@ -223,35 +219,15 @@ impl Blocks {
 impl Collection for Blocks {
     type Command = Command;
 
-    fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
-        match command {
-            Command::Block { username, .. } | Command::Import((username, _)) => {
-                vec![Lookup::User(username.clone())]
-            }
-            Command::Change(request) => request.lookups(cx),
-            Command::Unblock { .. } | Command::UnblockAll(_) => Vec::new(),
-        }
-    }
-
-    fn lookup_for_user(&self, user: Option<Localpart>, lookup: &Lookup) -> LookupResult {
-        match lookup {
-            Lookup::Privacy { .. } => {
-                let lists = user.as_ref().and_then(|name| self.lists(name)).cloned();
-                LookupResult::PrivacyLists(user.zip(lists))
-            }
-            _ => LookupResult::Unknown,
-        }
-    }
-
     fn execute(
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         match command {
             Command::Block { username, .. } | Command::Import((username, _))
-                if reads.user(&username).is_none() =>
+                if !state.users.contains(&username) =>
             {
                 Err(Refusal::UserNotFound(username.to_string()))
             }
@@ -261,7 +237,7 @@ impl Collection for Blocks {
                 Ok(self.unblock(username, |jid| jids.contains(jid)))
             }
             Command::UnblockAll(username) => Ok(self.unblock(username, |_| true)),
-            Command::Change(request) => self.change(cx, request, reads),
+            Command::Change(request) => self.change(cx, request, state),
             Command::Import((username, imported)) => {
                 let merged = self.copy_of(&username).merged(&imported);
                 self.commit_within_limits(cx, username, merged)

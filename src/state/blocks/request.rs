@@ -3,12 +3,12 @@
 
 use std::sync::Arc;
 
-use hearth_base::jid::{Jid, Localpart};
+use hearth_base::jid::Jid;
 use serde::{Deserialize, Serialize};
 
 use super::{Blocks, List};
 use crate::sessions::Session;
-use crate::{Context, Effect, Event, Lookup, Output, ReadSet, Refusal};
+use crate::{Context, Effect, Event, Output, Refusal, State};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Request {
@@ -28,21 +28,12 @@ pub enum Change {
     Activate(Option<Arc<str>>),
 }
 
-impl Request {
-    pub(super) fn lookups(&self, cx: &Context) -> Vec<Lookup> {
-        let owner = self.jid.bare.local_user(&cx.domain).into_iter();
-        let lookups_for =
-            |owner: Localpart| [Lookup::User(owner.clone()), Lookup::SessionsOf(owner)];
-        owner.flat_map(lookups_for).collect()
-    }
-}
-
 impl Blocks {
     pub(super) fn change(
         &mut self,
         cx: &Context,
         request: Request,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         let Request {
             jid,
@@ -50,9 +41,9 @@ impl Blocks {
             change,
         } = request;
         let owner = jid.bare.local_user(&cx.domain);
-        let owner = owner.filter(|name| reads.user(name).is_some());
+        let owner = owner.filter(|name| state.users.contains(name));
         let owner = owner.ok_or_else(|| Refusal::UserNotFound(jid.bare.to_string()))?;
-        let sessions = reads.sessions_of(&owner).iter().map(Arc::as_ref);
+        let sessions = state.sessions.of(&owner).map(Arc::as_ref);
         let (own, others): (Vec<&Session>, Vec<&Session>) =
             sessions.partition(|one| one.serial == serial && one.jid == jid);
         if own.is_empty() {

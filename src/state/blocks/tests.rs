@@ -192,23 +192,15 @@ proptest! {
 
 #[test]
 fn the_lists_of_a_user_do_not_apply_to_a_namesake_in_another_domain() {
-    let mut state = ann_blocks(&["bob@example.org"]).state;
+    let state = ann_blocks(&["bob@example.org"]).state;
     let [local, remote, bob] = ["ann@example.org", "ann@elsewhere.org", "bob@example.org"]
         .map(|text| Jid::parse(text).unwrap());
     assert!(!state.privacy_allows(&domain(), &local, &bob, StanzaKind::Message));
     assert!(state.privacy_allows(&domain(), &remote, &bob, StanzaKind::Message));
     // Entries of older formats keep their results.
     for (format, finds_lists) in [(2, true), (3, false)] {
-        let cx = Context {
-            id_offset: 0,
-            index: 9,
-            at: hearth_base::clock::Timestamp(0),
-            domain: domain(),
-            format,
-        };
-        let lookup = Lookup::privacy(&remote.bare, &bob.bare);
-        let report = state.blocks.perform(&cx, crate::Task::Lookup(vec![lookup]));
-        let found = matches!(report, crate::Report::LookupResults(results) if matches!(results[0].1, LookupResult::PrivacyLists(Some(_))));
+        let cx = Context::new(9, hearth_base::clock::Timestamp(0), domain(), format);
+        let found = state.rejects_invitations(&cx, &remote.bare, &bob);
         assert_eq!(found, finds_lists, "format {format}");
     }
 }

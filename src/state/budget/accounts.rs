@@ -7,7 +7,7 @@ use super::sizes::{ENVELOPE_BYTES, text_len};
 use super::{Cost, rooms};
 use crate::affiliations::Affiliate;
 use crate::undeletions::{self, Link};
-use crate::{Collection, Lookup, LookupResult, State, blocks, groups, rosters, users};
+use crate::{State, blocks, groups, rosters, users};
 
 /// Adding one member to a group or removing one, in microseconds.
 const PER_MEMBER: usize = 2;
@@ -20,9 +20,9 @@ pub(super) fn users(command: &users::Command, size: usize, domain: &Domain, stat
     use users::Command::*;
     match command {
         Create(new) => {
-            let welcome = match state.properties.lookup(&Lookup::Welcome) {
-                LookupResult::Text(Some(text)) => from_server(ENVELOPE_BYTES + text_len(&text), 0),
-                _ => Cost::default(),
+            let welcome = match state.properties.welcome() {
+                Some(text) => from_server(ENVELOPE_BYTES + text_len(text), 0),
+                None => Cost::default(),
             };
             Cost::bulk(size) + welcome * new.len()
         }

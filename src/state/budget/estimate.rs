@@ -7,10 +7,9 @@ use hearth_base::jid::Domain;
 
 use super::sizes::{ENVELOPE_BYTES, encoded_len, text_len};
 use super::{Cost, accounts, messages, pubsub, rooms};
-use crate::jobs::Request;
 use crate::{
-    Command, Proposal, State, atomic, audit, communication_rules, federation, private, properties,
-    sessions, vcards,
+    Command, Part, Proposal, State, atomic, audit, communication_rules, federation, private,
+    properties, sessions, vcards,
 };
 
 impl Cost {
@@ -21,7 +20,7 @@ impl Cost {
     }
 
     /// Estimates what one command adds to the cost of an atomic change.
-    pub fn of_part(request: &Request, domain: &Domain, state: &State) -> Self {
+    pub fn of_part(request: &Part, domain: &Domain, state: &State) -> Self {
         Self::entry(encoded_len(request)) + part(request, domain, state)
     }
 
@@ -42,7 +41,7 @@ impl Cost {
 /// Checking a command of an atomic change, and writing its audit entry and its feed entry, in microseconds.
 const PER_PART: usize = 100;
 
-fn part(request: &Request, domain: &Domain, state: &State) -> Cost {
+fn part(request: &Part, domain: &Domain, state: &State) -> Cost {
     let size = encoded_len(request);
     Cost::work(PER_PART)
         + Cost::stored(ENVELOPE_BYTES)

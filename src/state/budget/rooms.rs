@@ -96,13 +96,7 @@ pub(super) fn denials(
     domain: &Domain,
     state: &State,
 ) -> Cost {
-    let cx = Context {
-        index: state.index,
-        at: Timestamp(0),
-        domain: domain.clone(),
-        format: NEWEST,
-        id_offset: 0,
-    };
+    let cx = Context::new(state.index, Timestamp(0), domain.clone(), NEWEST);
     let mut rules = state.communication_rules.clone();
     if !state.rules().removes_denied_occupants() || rules.apply(&cx, command.clone()).is_err() {
         return Cost::default();

@@ -8,7 +8,7 @@ use hearth_base::jid::{BareJid, Domain};
 
 use super::{Action, CommunicationRules, Party, Rule};
 use crate::groups::{Groups, PresumedMembers};
-use crate::{Context, Lookup, LookupResult, ReadSet, Refusal};
+use crate::{Context, Refusal, State};
 
 /// Whom a sender wants to contact.
 #[derive(Clone, Copy, Debug)]
@@ -231,19 +231,16 @@ fn refuse_if_denied(found: Option<&(u64, Arc<Rule>)>) -> Result<(), Refusal> {
     }
 }
 
-impl ReadSet {
+impl State {
     /// A node proposes messages without first catching up with the log, so they are checked again when they are applied.
-    /// Needs [`Lookup::CommunicationRules`].
     pub(crate) fn check_communication(
         &self,
         cx: &Context,
         from: &BareJid,
         to: Target,
     ) -> Result<(), Refusal> {
-        let rules = self.rules_and_groups();
-        refuse_if_denied(
-            rules.and_then(|(rules, groups)| rules.first_match(groups, &cx.domain, from, to)),
-        )
+        let rules = &self.communication_rules;
+        refuse_if_denied(rules.first_match(&self.groups, &cx.domain, from, to))
     }
 
     /// [`Self::check_communication`] for one sender and many targets.
@@ -252,24 +249,13 @@ impl ReadSet {
         cx: &'a Context,
         from: &'a BareJid,
     ) -> impl FnMut(Target) -> Result<(), Refusal> {
-        let selected = LazyCell::new(move || {
-            let (rules, groups) = self.rules_and_groups()?;
-            Some(rules.of_sender(groups, &cx.domain, from))
-        });
+        let rules = &self.communication_rules;
+        let selected = LazyCell::new(move || rules.of_sender(&self.groups, &cx.domain, from));
         let mut is_first = true;
         // Most commands have one recipient, for whom a scan is cheaper than building the index.
         move |to| match std::mem::take(&mut is_first) {
             true => self.check_communication(cx, from, to),
-            false => refuse_if_denied(selected.as_ref().and_then(|rules| rules.first_match(to))),
+            false => refuse_if_denied(selected.first_match(to)),
         }
-    }
-
-    pub(super) fn rules_and_groups(&self) -> Option<(&CommunicationRules, &Groups)> {
-        if let LookupResult::CommunicationRules(Some(rules)) = self.get(&Lookup::CommunicationRules)
-            && let LookupResult::AllGroups(groups) = self.get(&Lookup::AllGroups)
-        {
-            return Some((rules, &**groups));
-        }
-        None
     }
 }

@@ -23,10 +23,7 @@ pub use self::occupants::OccupantCheck;
 use crate::encoding::{self, DecodeError};
 use crate::groups::{PresumedGroup, PresumedMembers};
 use crate::undeletions::{self, Tombstone};
-use crate::{
-    Collection, Context, Effect, Exceeded, Item, Lookup, LookupResult, Output, ReadSet, Records,
-    Refusal, Reply,
-};
+use crate::{Collection, Context, Effect, Exceeded, Item, Output, Records, Refusal, Reply, State};
 
 pub const MAX_RULES: usize = 1_000;
 
@@ -136,11 +133,14 @@ impl Edit {
 }
 
 impl Party {
-    fn lookup(&self, cx: &Context) -> Option<Lookup> {
+    /// Refuses a local account or a group that does not exist.
+    fn check_exists(&self, cx: &Context, state: &State) -> Result<(), Refusal> {
         match self {
-            Self::User(jid) => jid.local_user(&cx.domain).map(Lookup::User),
-            Self::Group(name) => Some(Lookup::Group(name.to_string())),
-            _ => None,
+            Self::User(jid) => jid
+                .local_user(&cx.domain)
+                .map_or(Ok(()), |name| state.users.check_exists(&name)),
+            Self::Group(name) => state.groups.check_exists(name),
+            _ => Ok(()),
         }
     }
 }
@@ -319,23 +319,6 @@ impl CommunicationRules {
 impl Collection for CommunicationRules {
     type Command = Command;
 
-    fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
-        command
-            .parties()
-            .iter()
-            .filter_map(|party| party.lookup(cx))
-            .collect()
-    }
-
-    fn lookup(&self, lookup: &Lookup) -> LookupResult {
-        match lookup {
-            Lookup::CommunicationRules => {
-                LookupResult::CommunicationRules((!self.list.is_empty()).then(|| self.clone()))
-            }
-            _ => LookupResult::Unknown,
-        }
-    }
-
     fn content(&self, item: &Item) -> Option<Vec<u8>> {
         match item {
             Item::CommunicationRules => Some(encoding::tag_content(&self.list)),
@@ -347,9 +330,11 @@ impl Collection for CommunicationRules {
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
-        reads.require_existing(Self::lookups(cx, &command))?;
+        for party in command.parties() {
+            party.check_exists(cx, state)?;
+        }
 
         let mut output = self.apply(cx, command)?;
         if cx.rules().removes_denied_occupants() {

@@ -10,7 +10,7 @@ use hearth_base::jid::{BareJid, Domain};
 use super::CommunicationRules;
 use crate::groups::Groups;
 use crate::rooms::{Address, Room, Rooms};
-use crate::{Context, Effect, ReadSet};
+use crate::{Context, Effect, State};
 
 /// The occupants who may have lost access to their rooms.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,12 +68,12 @@ pub struct OccupantCheck {
 }
 
 impl OccupantCheck {
-    /// `None` if there are no rules. Needs [`Lookup::CommunicationRules`](crate::Lookup::CommunicationRules).
-    pub(crate) fn new(reads: &ReadSet, affected: AffectedOccupants) -> Option<Self> {
-        let (rules, groups) = reads.rules_and_groups()?;
-        Some(Self {
+    /// `None` if there are no rules.
+    pub(crate) fn new(state: &State, affected: AffectedOccupants) -> Option<Self> {
+        let rules = &state.communication_rules;
+        (!rules.list.is_empty()).then(|| Self {
             rules: rules.clone(),
-            groups: groups.clone(),
+            groups: state.groups.clone(),
             affected,
         })
     }
@@ -96,7 +96,7 @@ impl OccupantCheck {
                 BTreeSet::from_iter(entered)
                     .into_iter()
                     .filter_map(|address| {
-                        let room = rooms.get(&address.service, &address.room)?;
+                        let room = rooms.at(address)?;
                         in_room(address.clone(), room)
                     })
                     .collect()

@@ -24,10 +24,7 @@ use super::directed_presence::{Directed, DirectedPresence};
 use super::encoding::{self, DecodeError};
 use super::federation::{Item, Outbound};
 use super::known_networks::Principal;
-use super::{
-    Collection, Context, Effect, Event, Exceeded, Lookup, LookupResult, Output, ReadSet, Records,
-    Refusal, Reply, State,
-};
+use super::{Collection, Context, Effect, Event, Exceeded, Output, Records, Refusal, Reply, State};
 use crate::limit::Limit;
 use crate::rosters::SubscriptionStanza;
 
@@ -297,21 +294,6 @@ fn changed(domain: Domain) -> Output {
 impl Collection for Components {
     type Command = Command;
 
-    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
-        match command {
-            Command::Connect((_, at)) => vec![Lookup::IsUp(at.node, at.incarnation)],
-            Command::AddDirected(new) => vec![Lookup::Session(new.session.jid.clone())],
-            _ => Vec::new(),
-        }
-    }
-
-    fn lookup(&self, lookup: &Lookup) -> LookupResult {
-        match lookup {
-            Lookup::Component(domain) => LookupResult::Component(self.get(domain).cloned()),
-            _ => LookupResult::Unknown,
-        }
-    }
-
     fn content(&self, item: &crate::Item) -> Option<Vec<u8>> {
         match item {
             crate::Item::Component(domain) => self
@@ -325,7 +307,7 @@ impl Collection for Components {
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         match command {
             Command::Create(new) => self.create(cx, new),
@@ -349,7 +331,7 @@ impl Collection for Components {
             }
             Command::Update((credentials, may_upload)) => {
                 self.edit(&credentials.domain)?.may_upload = may_upload;
-                self.execute(cx, Command::SetSecret(credentials), reads)
+                self.execute(cx, Command::SetSecret(credentials), state)
             }
             Command::Delete(domain) => {
                 if self.by_domain.remove(&domain).is_none() {
@@ -362,7 +344,7 @@ impl Collection for Components {
                 }
                 Ok(output)
             }
-            Command::Connect((_, at)) if !reads.is_up(at.node, at.incarnation) => {
+            Command::Connect((_, at)) if !state.nodes.is_up(at.node, at.incarnation) => {
                 Err(Refusal::NodeNotUp(at.node.to_string()))
             }
             Command::Connect((credentials, at)) => self.connect(cx, credentials, at),
@@ -373,7 +355,7 @@ impl Collection for Components {
             }
             Command::AddDirected(new) => {
                 let directed = &mut self.edit(&new.domain())?.directed;
-                directed.add_checked(*new, reads)?;
+                directed.add_checked(*new, state)?;
                 Ok(Output::default())
             }
             Command::RemoveDirected(old) => {

@@ -34,8 +34,7 @@ use super::encoding::{self, DecodeError};
 use super::messages::Message;
 use super::sessions::Session;
 use super::{
-    Collection, CollectionId, Context, Effect, Event, Exceeded, Lookup, LookupResult, Output,
-    ReadSet, Records, Refusal, State,
+    Collection, CollectionId, Context, Effect, Event, Exceeded, Output, Records, Refusal, State,
 };
 
 /// The maximum number of recorded gateways. Those of removed nodes are the first to be forgotten.
@@ -142,6 +141,12 @@ impl Federation {
         self.gateways.iter().find(|one| one.node == node)
     }
 
+    /// Whether `from` can queue a stanza for the server of `to`. `None` if the cluster does not federate.
+    pub(crate) fn capacity(&self, from: &Jid, to: &Jid) -> Option<Capacity> {
+        let capacity = || self.queues.capacity(&LinkId::between(from, to), &from.bare);
+        (!self.gateways.is_empty()).then(capacity)
+    }
+
     fn set_gateway(&mut self, node: Uuid, new: Option<Gateway>) -> Output {
         let gateways = Arc::make_mut(&mut self.gateways);
         gateways.retain(|one| one.node != node);
@@ -241,22 +246,6 @@ impl Federation {
 impl Collection for Federation {
     type Command = Command;
 
-    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
-        match command {
-            Command::AddDirected(new) => vec![Lookup::Session(new.session.jid.clone())],
-            _ => Vec::new(),
-        }
-    }
-
-    fn lookup(&self, lookup: &Lookup) -> LookupResult {
-        match lookup {
-            Lookup::Capacity { link, sender } if !self.gateways.is_empty() => {
-                LookupResult::Capacity(self.queues.capacity(link, sender))
-            }
-            _ => LookupResult::Unknown,
-        }
-    }
-
     fn content(&self, item: &crate::Item) -> Option<Vec<u8>> {
         match item {
             crate::Item::FederationRule(domain) => self.rule(domain).map(encoding::tag_content),
@@ -268,7 +257,7 @@ impl Collection for Federation {
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         match command {
             Command::SetRule((domain, rule)) => return self.set_rule(domain, rule),
@@ -281,7 +270,7 @@ impl Collection for Federation {
             Command::Bounce((link, errors)) => return self.bounce(cx, &link, errors),
             Command::Confirm((link, last)) => self.queues.confirm(&link, last),
             Command::SetStatus((link, state)) => self.set_status(cx, link, state),
-            Command::AddDirected(new) => self.directed.add_checked(*new, reads)?,
+            Command::AddDirected(new) => self.directed.add_checked(*new, state)?,
             Command::RemoveDirected(old) => self.directed.remove(old.session.serial, Some(&old.to)),
         }
         Ok(Output::default())

@@ -4,8 +4,8 @@ use std::collections::VecDeque;
 
 use hearth_base::formats;
 
-use super::{Chunk, Failure, Job, Line, Request};
-use crate::{Authority, Outcome, Refusal, encoding};
+use super::{Chunk, Failure, Job, Line};
+use crate::{Authority, Outcome, Part, Refusal, encoding};
 
 /// The results of a batch.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -31,7 +31,7 @@ pub struct Batch {
     /// The line that is being executed.
     line: Option<u64>,
     /// The remaining requests of that line.
-    requests: VecDeque<Request>,
+    requests: VecDeque<Part>,
     progress: Progress,
 }
 
@@ -52,7 +52,7 @@ impl Batch {
     }
 
     /// The next request, after the outcome of the one before. A line is never split between entries.
-    pub fn next(&mut self, outcome: &Outcome, may_start_line: bool) -> Option<Request> {
+    pub fn next(&mut self, outcome: &Outcome, may_start_line: bool) -> Option<Part> {
         if let Err(refusal) = outcome {
             self.fail(Failure::Refused(refusal.clone()));
         }

@@ -4,17 +4,8 @@ use hearth_base::clock::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::NewJob;
-use crate::audit::NewEntry;
 use crate::issuer::Issuer;
-use crate::{Command, Precondition, Refusal};
-
-/// One command of a job, with the audit entry and precondition that its own proposal would have.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Request {
-    pub command: Command,
-    pub audit: Option<NewEntry>,
-    pub precondition: Option<Box<Precondition>>,
-}
+use crate::{Part, Refusal};
 
 /// A line of a job, as parsed by the node that received it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -22,7 +13,7 @@ pub struct Line {
     /// The line number in the submitted input, starting at 1.
     pub number: u64,
     /// The first refused request ends the line.
-    pub requests: Result<Vec<Request>, LineError>,
+    pub requests: Result<Vec<Part>, LineError>,
 }
 
 /// The API error for a line that can never be executed.

@@ -12,7 +12,7 @@ use crate::testing::{World, arbitrary};
 fn chunks(names: &[&str]) -> Vec<Chunk> {
     let line = |(number, name): (u64, &&str)| Line {
         number,
-        requests: Ok(vec![Request {
+        requests: Ok(vec![crate::Part {
             command: arbitrary::create(name),
             audit: None,
             precondition: None,

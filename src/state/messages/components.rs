@@ -5,11 +5,9 @@ use std::sync::Arc;
 use hearth_base::jid::{Domain, Jid};
 use serde::{Deserialize, Serialize};
 
-use super::{
-    MAX_MESSAGES_PER_COMMAND, Message, Messages, NewMessage, check_communication, recipient_lookups,
-};
+use super::{MAX_MESSAGES_PER_COMMAND, Message, Messages, NewMessage, check_communication};
 use crate::components::{Component, MAX_QUEUED};
-use crate::{Context, Effect, Event, Exceeded, Lookup, Output, ReadSet, Refusal};
+use crate::{Context, Effect, Event, Exceeded, Output, Refusal, State};
 
 /// Messages from a component to local users. Those that its connection has already sent are skipped.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,19 +17,6 @@ pub struct Inbound {
     pub serial: u64,
     /// Each with its sender, in the order of arrival.
     pub messages: Vec<(Jid, NewMessage)>,
-}
-
-impl Inbound {
-    pub(super) fn lookups(&self, cx: &Context) -> Vec<Lookup> {
-        let messages = self.messages.iter();
-        let recipients = messages.flat_map(|(from, new)| recipient_lookups(cx, from, &new.to));
-        recipients
-            .chain([
-                Lookup::Component(self.component.clone()),
-                Lookup::CommunicationRules,
-            ])
-            .collect()
-    }
 }
 
 pub(super) fn check_capacity(component: &Component) -> Result<(), Refusal> {
@@ -46,10 +31,10 @@ impl Messages {
         &mut self,
         cx: &Context,
         inbound: Inbound,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         let domain = inbound.component;
-        let connection = reads.component(&domain);
+        let connection = state.components.get(&domain);
         let connection = connection.and_then(|component| component.connection(inbound.serial));
         let connection = connection.ok_or_else(|| Refusal::SessionNotFound(domain.to_string()))?;
         if inbound.messages.len() > MAX_MESSAGES_PER_COMMAND {
@@ -71,8 +56,8 @@ impl Messages {
                 handling: new.handling,
             };
             let delivered = match message.from.domain() == domain.as_str() {
-                true => check_communication(cx, &message, reads)
-                    .and_then(|()| self.deliver(cx, &message, None, reads)),
+                true => check_communication(cx, &message, state)
+                    .and_then(|()| self.deliver(cx, &message, None, state)),
                 false => Err(Refusal::NotPrivileged),
             };
 

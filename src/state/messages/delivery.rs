@@ -10,7 +10,7 @@ use super::{FeedInfo, MAX_OFFLINE_MESSAGES, Message, Messages, Sent};
 use crate::sessions::{Departure, Session, carbon_recipients, permitted, recipients};
 use crate::users::User;
 use crate::util::map::update;
-use crate::{Context, Effect, Event, Exceeded, Output, ReadSet, Refusal};
+use crate::{Context, Effect, Event, Exceeded, Output, Refusal, State};
 
 /// Guests and users of other servers can fill only this much of an offline queue, so that they cannot
 /// keep out the messages of local users. So can rooms and nodes, which pass on their messages.
@@ -24,14 +24,14 @@ impl Messages {
         cx: &Context,
         message: &Message,
         caller: Option<&Arc<str>>,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<(Output, bool), Refusal> {
         let sender = message.from.bare.local_name(&cx.domain);
         let max_offline = match sender.is_some_and(|name| cx.is_guest(name)) {
             true => MAX_OFFLINE_FOR_OUTSIDERS,
             false => MAX_OFFLINE_MESSAGES,
         };
-        self.deliver_within(cx, message, caller, reads, max_offline)
+        self.deliver_within(cx, message, caller, state, max_offline)
     }
 
     /// Like [`Messages::deliver`], but refuses an offline message if the user has `max_offline`.
@@ -40,7 +40,7 @@ impl Messages {
         cx: &Context,
         message: &Message,
         caller: Option<&Arc<str>>,
-        reads: &ReadSet,
+        state: &State,
         max_offline: usize,
     ) -> Result<(Output, bool), Refusal> {
         let not_found = || Refusal::UserNotFound(message.to.to_string());
@@ -49,18 +49,18 @@ impl Messages {
             .bare
             .local_user(&cx.domain)
             .ok_or_else(not_found)?;
-        let account = reads.user(&user);
+        let account = state.users.get(&user);
         if account.is_none() && !cx.is_guest(&user) {
             return Err(not_found());
         }
 
-        let sessions = reads.sessions_of(&user);
-        let recipients = recipients(sessions, &message.to, message.handling.is_chat);
+        let sessions = Vec::from_iter(state.sessions.of(&user).cloned());
+        let recipients = recipients(&sessions, &message.to, message.handling.is_chat);
         // `None` if the message is only for a resource that is not connected. An empty list makes it
         // an offline message.
         let recipients = recipients.ok_or_else(not_found)?;
-        let copied = carbon_recipients(sessions, &message.from, &recipients);
-        let filter = reads.privacy_filter(&message.to.bare, &message.from);
+        let copied = carbon_recipients(&sessions, &message.from, &recipients);
+        let filter = state.privacy_filter(&cx.domain, &message.to.bare, &message.from);
         let targets = permitted(&filter, recipients, copied).ok_or(Refusal::Blocked)?;
 
         self.accept(cx, message, caller, (&user, account), targets, max_offline)

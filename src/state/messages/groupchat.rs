@@ -8,10 +8,9 @@ use hearth_base::jid::{BareJid, Jid, Localpart, Resource};
 use super::delivery::MAX_OFFLINE_FOR_OUTSIDERS;
 use super::legacy_formats::send_unarchived;
 use super::{Appended, FeedInfo, Handling, Message, Messages, NewMessage, RoomMessageKind, Sent};
-use crate::Lookup;
 use crate::communication_rules::Target;
 use crate::rooms::{Address, BODY_MAX, GroupchatMessage, Occupant, Room};
-use crate::{Context, Effect, Event, Exceeded, IndexKey, Output, ReadSet, Refusal};
+use crate::{Context, Effect, Event, Exceeded, IndexKey, Output, Refusal, State};
 
 /// The index key for all archived messages of a room, or for those of one occupant, by nickname or
 /// bare JID. `since` distinguishes the room from an earlier one with the same name.
@@ -62,14 +61,14 @@ impl Messages {
     pub(super) fn send_to_room(
         &mut self,
         cx: &Context,
-        reads: &ReadSet,
+        state: &State,
         serial: u64,
         new: &NewMessage,
         history_limit: u32,
     ) -> Result<Output, Refusal> {
         let missing = || Refusal::RoomNotFound(new.to.to_string());
         let address = Address::of(&new.to.bare).ok_or_else(missing)?;
-        let room = reads.room(&address).ok_or_else(missing)?;
+        let room = state.rooms.at(&address).ok_or_else(missing)?;
         if let Some(RoomMessageKind::Subject(text) | RoomMessageKind::Body(text)) = &new.room
             && text.len() > BODY_MAX
         {
@@ -81,12 +80,12 @@ impl Messages {
             Some(RoomMessageKind::Body(text)) => (room.speaker(serial)?, text, false),
             Some(RoomMessageKind::Private) | None => {
                 return match cx.rules().archives_private_room_messages() {
-                    true => self.send_privately(cx, reads, (&address, room), (serial, None), new),
+                    true => self.send_privately(cx, state, (&address, room), (serial, None), new),
                     false => send_unarchived(&address, room, serial, new),
                 };
             }
         };
-        reads.check_communication(cx, &speaker.session.bare, Target::Room(&new.to.bare))?;
+        state.check_communication(cx, &speaker.session.bare, Target::Room(&new.to.bare))?;
 
         let groupchat = Groupchat {
             nick: speaker.nick.clone(),
@@ -180,7 +179,7 @@ impl Messages {
     pub(super) fn send_privately(
         &mut self,
         cx: &Context,
-        reads: &ReadSet,
+        state: &State,
         (address, room): (&Address, &Room),
         (serial, caller): (u64, Option<&Arc<str>>),
         new: &NewMessage,
@@ -198,7 +197,7 @@ impl Messages {
         };
 
         for target in [Target::Room(&new.to.bare), Target::Peer(&to.bare)] {
-            reads.check_communication(cx, &speaker.session.bare, target)?;
+            state.check_communication(cx, &speaker.session.bare, target)?;
         }
 
         let is_to_oneself = to.bare == speaker.session.bare;
@@ -224,7 +223,7 @@ impl Messages {
                 output.append(self.send_out(cx, copy, caller));
             }
         } else if cx.rules().has_one_delivery_path() {
-            output = self.deliver_to_occupant(cx, reads, &message, &clients, caller)?;
+            output = self.deliver_to_occupant(cx, state, &message, &clients, caller)?;
         } else {
             // Log entries of older formats deliver it through an effect.
             let author = author
@@ -262,20 +261,20 @@ impl Messages {
     fn deliver_to_occupant(
         &mut self,
         cx: &Context,
-        reads: &ReadSet,
+        state: &State,
         message: &Message,
         clients: &[Jid],
         caller: Option<&Arc<str>>,
     ) -> Result<Output, Refusal> {
         let user = message.to.bare.local_user(&cx.domain);
         let user = user.ok_or(Refusal::NotAnOccupant)?;
-        let sessions = reads
-            .sessions_of(&user)
-            .iter()
+        let sessions = state
+            .sessions
+            .of(&user)
             .filter(|session| clients.contains(&session.jid));
 
         let targets = (sessions.cloned().collect(), Vec::new());
-        let recipient = (&user, reads.user(&user));
+        let recipient = (&user, state.users.get(&user));
         match self.accept(
             cx,
             message,
@@ -316,21 +315,4 @@ impl Messages {
             ..Output::with_event(Event::Message(Arc::new(sent)))
         }
     }
-}
-
-/// What [`Messages::send_to_room`] needs to know.
-pub(super) fn room_lookups(new: &NewMessage) -> impl Iterator<Item = Lookup> + use<> {
-    let address = Address::of(&new.to.bare);
-    let occupant = address.clone().zip(new.to.resource.clone());
-    let occupant = occupant.map(|(address, nick)| Lookup::Occupant(address, nick));
-    address.map(Lookup::Room).into_iter().chain(occupant)
-}
-
-/// The account and the sessions of the local user who has this nickname.
-pub(crate) fn occupant_lookups(room: &Room, nick: &str) -> Vec<Lookup> {
-    let local = room.with_nick(nick).filter(|one| !one.is_remote());
-    let users = local.filter_map(|one| one.session.bare.local_user(&one.session.bare.to_domain()));
-    users
-        .flat_map(|user| [Lookup::User(user.clone()), Lookup::SessionsOf(user)])
-        .collect()
 }

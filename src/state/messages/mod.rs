@@ -45,16 +45,12 @@ pub use components::Inbound;
 pub use coverage::{Coverage, Gap, GapSource};
 pub use erased::Erased;
 pub use erasure::{Erasure, MAX_ERASURES_PER_COMMAND, MessageLocation};
-pub(crate) use groupchat::occupant_lookups;
 pub use groupchat::room_index_key;
-use groupchat::room_lookups;
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::Since;
-use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
+use hearth_base::jid::{BareJid, Jid, Localpart};
 use imbl::{OrdMap, Vector};
 pub use message::{Archived, FeedInfo, Handling, Message, NewMessage, RoomMessageKind, Sent};
-pub(crate) use offers::offer_lookups;
-pub(crate) use post::group_lookups;
 pub use post::{MAX_GROUP_RECIPIENTS, Post, Posted, PostedRetraction, Recipient, RoomPost};
 pub use purpose::{Purpose, Reference, room_texts_key};
 pub use remote::RemoteMessages;
@@ -74,8 +70,7 @@ use super::communication_rules::Target;
 use super::encoding::{self, DecodeError};
 use super::quotas::DailyUsage;
 use super::{
-    Collection, Context, Effect, IndexKey, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
-    Table, TablePut,
+    Collection, Context, Effect, IndexKey, Output, Records, Refusal, State, Table, TablePut,
 };
 use crate::undeletions::ARCHIVE_LABEL;
 
@@ -380,74 +375,18 @@ impl Messages {
 }
 
 /// Applies the communication rules to a message that is not for a room of this server.
-fn check_communication(cx: &Context, message: &Message, reads: &ReadSet) -> Result<(), Refusal> {
-    reads.check_communication(cx, &message.from.bare, Target::Peer(&message.to.bare))
-}
-
-/// The domain of a JID, unless it is that of the accounts.
-fn other_domain(cx: &Context, jid: &Jid) -> Option<Domain> {
-    (jid.domain() != cx.domain.as_str()).then(|| jid.bare.to_domain())
-}
-
-/// What the delivery of a message to a user or another domain needs to know.
-fn recipient_lookups(cx: &Context, from: &Jid, to: &Jid) -> impl Iterator<Item = Lookup> + use<> {
-    let user = to.bare.local_user(&cx.domain).into_iter();
-    let other =
-        other_domain(cx, to).map(|one| [Lookup::Component(one), Lookup::capacity(from, to)]);
-    user.flat_map(|user| [Lookup::User(user.clone()), Lookup::SessionsOf(user)])
-        .chain([Lookup::privacy(&to.bare, &from.bare)])
-        .chain(other.into_iter().flatten())
-}
-
-/// What [`Messages::send`] needs to know.
-fn send_lookups(cx: &Context, from: &Jid, messages: &[NewMessage]) -> Vec<Lookup> {
-    let (to_rooms, to_users): (Vec<_>, Vec<_>) =
-        messages.iter().partition(|new| new.room.is_some());
-
-    let users = to_users
-        .iter()
-        .flat_map(|new| recipient_lookups(cx, from, &new.to));
-    let rooms = to_rooms.into_iter().flat_map(room_lookups);
-    let sender = [Lookup::Session(from.clone()), Lookup::CommunicationRules];
-    users.chain(rooms).chain(sender).collect()
+fn check_communication(cx: &Context, message: &Message, state: &State) -> Result<(), Refusal> {
+    state.check_communication(cx, &message.from.bare, Target::Peer(&message.to.bare))
 }
 
 impl Collection for Messages {
     type Command = Command;
 
-    fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
-        match command {
-            Command::Send { from, messages, .. } => send_lookups(cx, from, messages),
-            Command::Retract(retraction) => retraction.lookups(),
-            Command::Post(post) => post.lookups(cx),
-            Command::Receive(inbound) => inbound.lookups(cx),
-            Command::ReceiveRemote(inbound) => inbound.lookups(cx),
-            Command::Push(command) => command.lookups(),
-            Command::Remove(removal) => vec![Lookup::Room(removal.room.address.clone())],
-            Command::Purge { .. }
-            | Command::Erase(_)
-            | Command::Withdraw(_)
-            | Command::Unlist(_)
-            | Command::UnlistBefore(_)
-            | Command::ReleaseRetention(_)
-            | Command::Discard(_) => Vec::new(),
-            Command::Restore(restoration) => restore::lookups(cx, restoration),
-        }
-    }
-
-    fn lookup(&self, lookup: &Lookup) -> LookupResult {
-        match lookup {
-            Lookup::DailyUsage(user) => LookupResult::DailyUsage(self.daily_usage(user)),
-            Lookup::HasRetention(_) => LookupResult::Is(self.has_record()),
-            _ => LookupResult::Unknown,
-        }
-    }
-
     fn execute(
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         match command {
             Command::Send {
@@ -455,17 +394,17 @@ impl Collection for Messages {
                 serial,
                 messages,
                 history,
-            } => self.send(cx, &from, serial, messages, history, reads),
+            } => self.send(cx, &from, serial, messages, history, state),
             Command::Purge { before } => {
                 self.purge(before);
                 Ok(Output::default())
             }
-            Command::Retract(retraction) => self.retract(cx, *retraction, reads),
-            Command::Post(post) => self.post(cx, *post, reads),
-            Command::Remove(removal) => self.remove(cx, *removal, reads),
-            Command::Receive(inbound) => self.receive(cx, *inbound, reads),
-            Command::ReceiveRemote(inbound) => self.receive_remote(cx, *inbound, reads),
-            Command::Push(command) => self.push.execute(cx, *command, reads),
+            Command::Retract(retraction) => self.retract(cx, *retraction, state),
+            Command::Post(post) => self.post(cx, *post, state),
+            Command::Remove(removal) => self.remove(cx, *removal, state),
+            Command::Receive(inbound) => self.receive(cx, *inbound, state),
+            Command::ReceiveRemote(inbound) => self.receive_remote(cx, *inbound, state),
+            Command::Push(command) => self.push.execute(cx, *command, state),
             Command::Erase(erasures) => self.erase(erasures, |all, one| {
                 all.erased.insert(one);
             }),
@@ -474,7 +413,7 @@ impl Collection for Messages {
             Command::UnlistBefore(number) => Ok(self.unlist_before(number)),
             Command::ReleaseRetention(hold) => self.release_retention(hold),
             Command::Discard(messages) => self.discard(&messages),
-            Command::Restore(restoration) => self.restore(cx, restoration, reads),
+            Command::Restore(restoration) => self.restore(cx, restoration, state),
         }
     }
 
@@ -482,9 +421,9 @@ impl Collection for Messages {
         &mut self,
         cx: &Context,
         messages: Vec<Arc<Message>>,
-        reads: &ReadSet,
+        state: &State,
     ) -> Output {
-        self.deliver_offers(cx, messages, reads)
+        self.deliver_offers(cx, messages, state)
     }
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {

@@ -3,15 +3,8 @@
 use std::sync::Arc;
 
 use super::delivery::MAX_OFFLINE_FOR_OUTSIDERS;
-use super::{Message, Messages, Posted, recipient_lookups};
-use crate::{Context, Lookup, Output, ReadSet, Refusal, Reply};
-
-pub(crate) fn offer_lookups(cx: &Context, messages: &[Arc<Message>]) -> Vec<Lookup> {
-    let lookups = messages
-        .iter()
-        .flat_map(|one| recipient_lookups(cx, &one.from, &one.to));
-    lookups.collect()
-}
+use super::{Message, Messages, Posted};
+use crate::{Context, Output, Refusal, Reply, State};
 
 impl Messages {
     /// The reply counts the messages that were accepted, and those for which there was no room. It does not reveal who
@@ -20,21 +13,19 @@ impl Messages {
         &mut self,
         cx: &Context,
         messages: Vec<Arc<Message>>,
-        reads: &ReadSet,
+        state: &State,
     ) -> Output {
         let mut output = Output::default();
         let mut tally = Posted::default();
 
         for message in messages {
             let mut message = Arc::unwrap_or_clone(message);
-            let user = message.to.bare.local_user(&cx.domain);
-            let mut sessions = user.iter().flat_map(|user| reads.sessions_of(user));
             // It is meant for the user, also if the named client has gone.
-            if !sessions.any(|one| one.jid == message.to) {
+            if state.sessions.get(&message.to).is_none() {
                 message.to.resource = None;
             }
 
-            match self.deliver_within(cx, &message, None, reads, MAX_OFFLINE_FOR_OUTSIDERS) {
+            match self.deliver_within(cx, &message, None, state, MAX_OFFLINE_FOR_OUTSIDERS) {
                 Ok((delivered, _)) => {
                     tally.accepted += 1;
                     output.append(self.index_on_behalf(cx, delivered));

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use hearth_base::formats::Since;
-use hearth_base::jid::{BareJid, Domain, Jid, Localpart, Resource};
+use hearth_base::jid::{BareJid, Jid, Localpart, Resource};
 use serde::{Deserialize, Serialize};
 
 use super::groupchat::Groupchat;
@@ -14,10 +14,9 @@ use super::{
 };
 use crate::blocks::StanzaKind;
 use crate::communication_rules::Target;
-use crate::groups::Group;
 use crate::quotas::{Quota, message_cost};
-use crate::rooms::{Address, affiliation_of};
-use crate::{Context, Exceeded, Lookup, Output, ReadSet, Refusal, Reply};
+use crate::rooms::{Address, affiliation};
+use crate::{Context, Exceeded, Output, Refusal, Reply, State};
 
 /// The maximum size of a group that one message can be sent to.
 pub const MAX_GROUP_RECIPIENTS: usize = 10_000;
@@ -104,40 +103,6 @@ impl Post {
         self.from.local_user(&cx.domain)
     }
 
-    pub(super) fn lookups(&self, cx: &Context) -> Vec<Lookup> {
-        // With room for the lookups about the caller.
-        let mut lookups = Vec::with_capacity(11);
-        lookups.push(Lookup::CommunicationRules);
-        match &self.to {
-            Recipient::User(user) => {
-                lookups.extend(recipient_lookups(&self.from, user.clone(), &cx.domain))
-            }
-            Recipient::Group(group) => lookups.push(Lookup::GroupRecipients {
-                group: group.clone(),
-                from: self.from.clone(),
-            }),
-            Recipient::Room(post) => lookups.extend([
-                Lookup::Room(post.address.clone()),
-                Lookup::GroupsOf(self.from.clone()),
-            ]),
-            Recipient::Occupant((address, nick)) => lookups.extend([
-                Lookup::Room(address.clone()),
-                Lookup::Occupant(address.clone(), nick.clone()),
-            ]),
-            Recipient::Foreign(to) => {
-                lookups.extend(super::recipient_lookups(cx, &self.from.clone().into(), to));
-                lookups.push(Lookup::privacy(&self.from, &to.bare));
-            }
-            Recipient::OwnArchive(to) => lookups.extend(Address::of(&to.bare).map(Lookup::Room)),
-            Recipient::Nobody => {}
-        }
-
-        if let Some(sender) = self.sender(cx) {
-            lookups.extend([Lookup::User(sender.clone()), Lookup::IsLocked(sender)]);
-        }
-        lookups
-    }
-
     fn message_to(&self, to: impl Into<Jid>) -> Message {
         Message {
             from: self.from.clone().into(),
@@ -152,39 +117,12 @@ impl Post {
         }
     }
 
-    fn check_own_blocks(&self, to: &Jid, reads: &ReadSet) -> Result<(), Refusal> {
-        let is_allowed = reads
-            .privacy_filter(&self.from, to)
+    fn check_own_blocks(&self, cx: &Context, to: &Jid, state: &State) -> Result<(), Refusal> {
+        let is_allowed = state
+            .privacy_filter(&cx.domain, &self.from, to)
             .allows(None, StanzaKind::Other);
         is_allowed.then_some(()).ok_or(Refusal::RecipientBlocked)
     }
-}
-
-fn recipient_lookups(from: &BareJid, user: Localpart, domain: &Domain) -> [Lookup; 4] {
-    let to = BareJid::new(Some(&user), domain);
-    [
-        Lookup::User(user.clone()),
-        Lookup::SessionsOf(user),
-        Lookup::privacy(&to, from),
-        Lookup::privacy(from, &to),
-    ]
-}
-
-/// The members that a message to a group is for: those in the domain of the sender, who is local.
-/// `None` if the group is too large.
-fn group_recipients(group: &Group, from: &BareJid) -> Option<Vec<Localpart>> {
-    let domain = from.to_domain();
-    let others = group.members().filter(|member| *member != from);
-    let local = others.filter_map(|member| member.local_user(&domain));
-    (group.len() <= MAX_GROUP_RECIPIENTS).then(|| local.collect())
-}
-
-/// What a message to a group needs to know about the members.
-pub(crate) fn group_lookups(group: &Group, from: &BareJid) -> Vec<Lookup> {
-    let users = group_recipients(group, from).unwrap_or_default();
-    let domain = from.to_domain();
-    let about = |user| recipient_lookups(from, user, &domain);
-    users.into_iter().flat_map(about).collect()
 }
 
 impl Messages {
@@ -192,13 +130,13 @@ impl Messages {
         &mut self,
         cx: &Context,
         mut post: Post,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         match post.sender(cx) {
-            Some(name) if reads.user(&name).is_none() => {
+            Some(name) if !state.users.contains(&name) => {
                 return Err(Refusal::UserNotFound(post.from.to_string()));
             }
-            Some(name) if reads.is_locked(&name) => {
+            Some(name) if state.lockouts.contains(&name) => {
                 return Err(Refusal::UserLocked(name.to_string()));
             }
             _ => {}
@@ -213,8 +151,8 @@ impl Messages {
         }
 
         match post.retraction.take() {
-            Some(retraction) => self.post_retraction(cx, &post, retraction, reads),
-            None => self.send_post(cx, &post, reads),
+            Some(retraction) => self.post_retraction(cx, &post, retraction, state),
+            None => self.send_post(cx, &post, state),
         }
     }
 
@@ -225,7 +163,7 @@ impl Messages {
         cx: &Context,
         post: &Post,
         PostedRetraction { tombstones, room }: PostedRetraction,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         if tombstones.len() > TOMBSTONES_MAX {
             return Err(Refusal::TooMany(Exceeded::MessagesPerCommand));
@@ -238,7 +176,7 @@ impl Messages {
                     Purpose::Correction(_)
                 )
         });
-        let mut output = match (self.send_post(cx, post, reads), original) {
+        let mut output = match (self.send_post(cx, post, state), original) {
             (Ok(sent), _) => sent,
             (Err(refusal), _) if matches!(post.to, Recipient::Room(_)) => return Err(refusal),
             (Err(_), Some(original)) => self.archive_next_to(cx, post, original),
@@ -250,7 +188,7 @@ impl Messages {
             notice: None,
             ..room
         });
-        output.append(self.write_tombstones(cx, reads, tombstones, room, None)?);
+        output.append(self.write_tombstones(cx, state, tombstones, room, None)?);
         Ok(output)
     }
 
@@ -274,34 +212,39 @@ impl Messages {
         }
     }
 
-    fn send_post(&mut self, cx: &Context, post: &Post, reads: &ReadSet) -> Result<Output, Refusal> {
+    fn send_post(&mut self, cx: &Context, post: &Post, state: &State) -> Result<Output, Refusal> {
         match &post.to {
-            Recipient::User(user) => self.post_to_users(cx, post, vec![user.clone()], reads),
+            Recipient::User(user) => self.post_to_users(cx, post, [user.clone()], state),
             Recipient::Group(name) => {
-                let group = reads.group_recipients(name, &post.from);
+                let group = state.groups.get(name);
                 let group = group.ok_or_else(|| Refusal::GroupNotFound(name.clone()))?;
-                let users = group_recipients(group, &post.from);
-                let users = users.ok_or(Refusal::TooMany(Exceeded::GroupRecipients))?;
-                self.post_to_users(cx, post, users, reads)
+                if group.len() > MAX_GROUP_RECIPIENTS {
+                    return Err(Refusal::TooMany(Exceeded::GroupRecipients));
+                }
+
+                let others = group.members().filter(|member| **member != post.from);
+                let users = others.filter_map(|member| member.local_user(&cx.domain));
+                self.post_to_users(cx, post, users, state)
             }
-            Recipient::Room(room) => self.post_to_room(cx, post, room, reads),
+            Recipient::Room(room) => self.post_to_room(cx, post, room, state),
             Recipient::Occupant((address, nick)) => {
-                self.post_to_occupant(cx, post, (address, nick), reads)
+                self.post_to_occupant(cx, post, (address, nick), state)
             }
             Recipient::Foreign(to) => {
-                post.check_own_blocks(to, reads)?;
+                post.check_own_blocks(cx, to, state)?;
                 let message = post.message_to(to.clone());
-                self.post_one(cx, post, &message, reads, |messages| {
-                    check_communication(cx, &message, reads)?;
-                    messages.route(cx, &message, Some(&post.caller), reads)
+                self.post_one(cx, post, &message, |messages| {
+                    check_communication(cx, &message, state)?;
+                    messages.route(cx, &message, Some(&post.caller), state)
                 })
             }
             Recipient::OwnArchive(to) => {
                 let mut message = post.message_to(to.clone());
                 // A room's messages have no carbon copies.
                 message.handling.is_private = to.resource.is_none()
-                    && Address::of(&to.bare).is_some_and(|address| reads.room(&address).is_some());
-                self.post_one(cx, post, &message, reads, |messages| {
+                    && Address::of(&to.bare)
+                        .is_some_and(|address| state.rooms.at(&address).is_some());
+                self.post_one(cx, post, &message, |messages| {
                     Ok(messages.archive_for_sender(cx, message.clone()))
                 })
             }
@@ -314,22 +257,22 @@ impl Messages {
         &mut self,
         cx: &Context,
         post: &Post,
-        users: Vec<Localpart>,
-        reads: &ReadSet,
+        users: impl IntoIterator<Item = Localpart>,
+        state: &State,
     ) -> Result<Output, Refusal> {
         let mut output = Output::default();
         let mut posted = Posted {
             id: self.last + 1,
             ..Posted::default()
         };
-        let mut check_rules = reads.communication_checker(cx, &post.from);
+        let mut check_rules = state.communication_checker(cx, &post.from);
 
         for user in users {
             let message = post.message_to(BareJid::new(Some(&user), &cx.domain));
-            let delivered = self.metered(cx, post, &message, reads, |messages| {
-                post.check_own_blocks(&message.to, reads)?;
+            let delivered = self.metered(cx, post, &message, |messages| {
+                post.check_own_blocks(cx, &message.to, state)?;
                 check_rules(Target::Peer(&message.to.bare))?;
-                messages.deliver(cx, &message, Some(&post.caller), reads)
+                messages.deliver(cx, &message, Some(&post.caller), state)
             });
             match delivered {
                 Ok((delivered, is_offline)) => {
@@ -359,15 +302,15 @@ impl Messages {
         cx: &Context,
         post: &Post,
         to: &RoomPost,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
-        let room = reads.room(&to.address).filter(|room| !room.is_locked);
+        let room = state.rooms.at(&to.address).filter(|room| !room.is_locked);
         let room = room.ok_or_else(|| Refusal::RoomNotFound(to.address.jid().to_string()))?;
         if post.sender(cx).is_some() {
-            room.check_voice(&post.from, affiliation_of(room, &post.from, reads))?;
+            room.check_voice(&post.from, affiliation(state, room, &post.from))?;
         }
         let message = post.message_to(to.address.jid());
-        reads.check_communication(cx, &post.from, Target::Room(&message.to.bare))?;
+        state.check_communication(cx, &post.from, Target::Room(&message.to.bare))?;
 
         let groupchat = Groupchat {
             nick: room.nick_for(&post.from, to.nick.as_ref())?,
@@ -379,7 +322,7 @@ impl Messages {
             history_limit: to.history,
             caller: Some(&post.caller),
         };
-        let mut output = self.post_one(cx, post, &message, reads, |messages| {
+        let mut output = self.post_one(cx, post, &message, |messages| {
             Ok(messages.send_groupchat(cx, &to.address, room, groupchat))
         })?;
 
@@ -394,9 +337,9 @@ impl Messages {
         cx: &Context,
         post: &Post,
         (address, nick): (&Address, &Resource),
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
-        let room = reads.room(address);
+        let room = state.rooms.at(address);
         let room = room.ok_or_else(|| Refusal::RoomNotFound(address.jid().to_string()))?;
         let speaker = room.occupant_of(&post.from).ok_or(Refusal::NotAnOccupant)?;
         let message = post.message_to(Jid::new(address.jid(), Some(nick.clone())));
@@ -414,8 +357,8 @@ impl Messages {
             room: Some(RoomMessageKind::Private),
         };
         let by = (speaker.serial, Some(&post.caller));
-        self.post_one(cx, post, &message, reads, |messages| {
-            messages.send_privately(cx, reads, (address, room), by, &new)
+        self.post_one(cx, post, &message, |messages| {
+            messages.send_privately(cx, state, (address, room), by, &new)
         })
     }
 
@@ -426,10 +369,9 @@ impl Messages {
         cx: &Context,
         post: &Post,
         message: &Message,
-        reads: &ReadSet,
         send: impl FnOnce(&mut Self) -> Result<Output, Refusal>,
     ) -> Result<Output, Refusal> {
-        let mut output = self.metered(cx, post, message, reads, send)?;
+        let mut output = self.metered(cx, post, message, send)?;
         output.reply = Some(Reply::Posted(Box::new(Posted {
             id: self.last,
             accepted: 1,
@@ -444,7 +386,6 @@ impl Messages {
         cx: &Context,
         post: &Post,
         message: &Message,
-        reads: &ReadSet,
         send: impl FnOnce(&mut Self) -> Result<T, Refusal>,
     ) -> Result<T, Refusal> {
         let Some(sender) = post.sender(cx) else {
@@ -454,7 +395,7 @@ impl Messages {
         let cost = message_cost(message);
         let before = self.daily_usage(&sender).bytes_at(cx.at);
         let after = before.saturating_add(cost);
-        reads.quotas.check(Quota::MessageBytes, before, after)?;
+        cx.quotas.check(Quota::MessageBytes, before, after)?;
 
         let sent = send(self)?;
         self.charge(cx, sender, cost);

@@ -16,7 +16,7 @@ use super::Message;
 use crate::limit::Limit;
 use crate::rooms::Room;
 use crate::sessions::{Departure, EndReason, Session, SessionRef};
-use crate::{Context, Event, Exceeded, Lookup, Output, ReadSet, Refusal};
+use crate::{Context, Event, Exceeded, Output, Refusal, State};
 
 /// The maximum number of registrations per account. A new one then replaces the oldest.
 const MAX_REGISTRATIONS: Limit = Limit {
@@ -90,15 +90,6 @@ pub enum Command {
     /// The node of the session with this serial has a reason to wake it that is not in the log.
     Wake(Localpart, u64),
     Record(Vec<PushResult>),
-}
-
-impl Command {
-    pub(super) fn lookups(&self) -> Vec<Lookup> {
-        match self {
-            Self::Enable(session, _) => vec![Lookup::Session(session.jid.clone())],
-            _ => Vec::new(),
-        }
-    }
 }
 
 #[derive(Clone, Debug, Default)]
@@ -200,11 +191,11 @@ impl Push {
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         let mut output = Output::default();
         match command {
-            Command::Enable(session, target) => self.enable(cx, &session, target, reads)?,
+            Command::Enable(session, target) => self.enable(cx, &session, target, state)?,
             Command::Disable(user, service, node) => {
                 self.remove(&user, |Registration { target, .. }| {
                     target.service == service && node.as_ref().is_none_or(|one| *one == target.node)
@@ -232,10 +223,9 @@ impl Push {
         cx: &Context,
         SessionRef { jid, serial }: &SessionRef,
         target: Target,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<(), Refusal> {
-        let session = reads.session(jid).filter(|one| one.serial == *serial);
-        let user = session.and_then(|session| session.to_username());
+        let user = state.sessions.current(jid, *serial)?.to_username();
         let user = user.ok_or_else(|| Refusal::SessionNotFound(jid.to_string()))?;
         let size = target.node.len() + target.options.as_ref().map_or(0, |form| form.len());
         if size > MAX_TARGET_BYTES {

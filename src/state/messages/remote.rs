@@ -6,13 +6,11 @@ use hearth_base::jid::{BareJid, Jid};
 use serde::{Deserialize, Serialize};
 
 use super::delivery::MAX_OFFLINE_FOR_OUTSIDERS;
-use super::{
-    MAX_MESSAGES_PER_COMMAND, Message, Messages, NewMessage, check_communication, recipient_lookups,
-};
+use super::{MAX_MESSAGES_PER_COMMAND, Message, Messages, NewMessage, check_communication};
 use crate::federation::{Item, LinkId, Outbound};
 use crate::quotas::{Quota, message_cost};
 use crate::rooms::remote_serial;
-use crate::{Context, Effect, Exceeded, Lookup, Output, ReadSet, Refusal, Reply};
+use crate::{Context, Effect, Exceeded, Output, Refusal, Reply, State};
 
 /// A remote domain can send as much in a day as this many accounts.
 pub(crate) const ACCOUNTS_PER_DOMAIN: u64 = 100;
@@ -28,19 +26,6 @@ pub struct RemoteMessages {
     pub messages: Vec<(Jid, NewMessage)>,
     /// The number of messages that a room's history keeps.
     pub history: u32,
-}
-
-impl RemoteMessages {
-    pub(super) fn lookups(&self, cx: &Context) -> Vec<Lookup> {
-        let mut lookups = vec![Lookup::CommunicationRules];
-        for (from, new) in &self.messages {
-            match new.room {
-                Some(_) => lookups.extend(super::room_lookups(new)),
-                None => lookups.extend(recipient_lookups(cx, from, &new.to)),
-            }
-        }
-        lookups
-    }
 }
 
 impl Messages {
@@ -64,7 +49,7 @@ impl Messages {
         &mut self,
         cx: &Context,
         inbound: RemoteMessages,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         if inbound.messages.len() > MAX_MESSAGES_PER_COMMAND {
             return Err(Refusal::TooMany(Exceeded::MessagesPerCommand));
@@ -86,15 +71,15 @@ impl Messages {
                 handling: new.handling,
             };
             let cost = message_cost(&message);
-            check_domain_quota(reads, usage.bytes_at(cx.at).saturating_add(cost))?;
+            check_domain_quota(cx, usage.bytes_at(cx.at).saturating_add(cost))?;
 
             let delivered = if new.room.is_some() {
                 let serial = remote_serial(&message.from);
-                self.send_to_room(cx, reads, serial, &new, inbound.history)?
+                self.send_to_room(cx, state, serial, &new, inbound.history)?
             } else {
-                check_communication(cx, &message, reads)?;
+                check_communication(cx, &message, state)?;
                 let (delivered, _) =
-                    self.deliver_within(cx, &message, None, reads, MAX_OFFLINE_FOR_OUTSIDERS)?;
+                    self.deliver_within(cx, &message, None, state, MAX_OFFLINE_FOR_OUTSIDERS)?;
                 delivered
             };
             output.append(delivered);
@@ -127,8 +112,8 @@ impl Messages {
 }
 
 /// Checks that a remote domain may send this many bytes in a day.
-fn check_domain_quota(reads: &ReadSet, bytes: u64) -> Result<(), Refusal> {
+fn check_domain_quota(cx: &Context, bytes: u64) -> Result<(), Refusal> {
     let per_account = bytes.div_ceil(ACCOUNTS_PER_DOMAIN);
-    let allowed = reads.quotas.check(Quota::MessageBytes, 0, per_account);
+    let allowed = cx.quotas.check(Quota::MessageBytes, 0, per_account);
     allowed.map_err(|_| Refusal::TooMany(Exceeded::RemoteMessageBytes))
 }

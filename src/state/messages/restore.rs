@@ -16,9 +16,7 @@ use super::skipped::{ArchiveOwner, GAPS_MAX, Gap, OwnerKey, Skipped};
 use super::{MAX_MESSAGES_PER_COMMAND, MAX_OFFLINE_MESSAGES, Message, Messages};
 use crate::audit::ImportId;
 use crate::rooms::{Address, GroupchatMessage};
-use crate::{
-    Context, Effect, Exceeded, FormatRules, IndexKey, Lookup, Output, ReadSet, Refusal, Reply,
-};
+use crate::{Context, Effect, Exceeded, FormatRules, IndexKey, Output, Refusal, Reply, State};
 
 /// A batch of messages from another server.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,30 +78,6 @@ impl ImportedMessage {
         let users = parties.filter_map(|jid| jid.bare.local_user(domain));
         users.map(ArchiveOwner::User).collect()
     }
-
-    /// Its sender and recipient, if they are local.
-    fn users(&self, domain: &Domain) -> impl Iterator<Item = Localpart> {
-        let parties = [&self.message.from, &self.message.to];
-        parties
-            .into_iter()
-            .filter_map(|jid| jid.bare.local_user(domain))
-    }
-
-    fn lookups(&self, domain: &Domain) -> Vec<Lookup> {
-        match &self.groupchat {
-            Some((speaker, _)) => {
-                let room = Address::of(&self.message.to.bare).map(Lookup::Room);
-                let speaker = speaker.bare.local_user(domain).map(Lookup::User);
-                room.into_iter().chain(speaker).collect()
-            }
-            None => self.users(domain).map(Lookup::User).collect(),
-        }
-    }
-}
-
-pub(super) fn lookups(cx: &Context, batch: &MessageImportBatch) -> Vec<Lookup> {
-    let messages = batch.messages.iter();
-    messages.flat_map(|one| one.lookups(&cx.domain)).collect()
 }
 
 impl Messages {
@@ -121,10 +95,10 @@ impl Messages {
 
     /// The position from which a new run of this import sends messages for the first time. If earlier
     /// runs stored nothing, it starts over.
-    pub fn resume_position(&self, source: &ImportId, rules: FormatRules) -> u64 {
-        match rules.backfills_imported_messages() && self.last == 0 {
-            true => 0,
-            false => self.restored(source),
+    pub fn resume_position(&self, source: &ImportId) -> u64 {
+        match self.last {
+            0 => 0,
+            _ => self.restored(source),
         }
     }
 
@@ -155,7 +129,7 @@ impl Messages {
         }
 
         let known = match offset {
-            0 => self.resume_position(source, rules),
+            0 if rules.backfills_imported_messages() => self.resume_position(source),
             _ => self.restored(source),
         };
         if offset > known {
@@ -198,11 +172,11 @@ impl Messages {
         &mut self,
         cx: &Context,
         batch: MessageImportBatch,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         let exists = |owner: &ArchiveOwner| match owner {
-            ArchiveOwner::User(name) => reads.user(name).is_some(),
-            ArchiveOwner::Room(address) => reads.room(address).is_some(),
+            ArchiveOwner::User(name) => state.users.contains(name),
+            ArchiveOwner::Room(address) => state.rooms.at(address).is_some(),
         };
         let plan = self.plan_restore(&batch, &cx.domain, cx.rules(), exists)?;
 
@@ -213,7 +187,7 @@ impl Messages {
                 continue;
             }
             output.append(match restored.groupchat.clone() {
-                Some(groupchat) => self.restore_room(cx, restored, groupchat, history, reads),
+                Some(groupchat) => self.restore_room(cx, restored, groupchat, history, state),
                 None => self.restore_user(cx, restored, owners),
             });
         }
@@ -268,11 +242,11 @@ impl Messages {
         restored: ImportedMessage,
         (speaker, text): (Jid, Box<str>),
         history: u32,
-        reads: &ReadSet,
+        state: &State,
     ) -> Output {
         let ImportedMessage { at, message, .. } = restored;
         let address = Address::of(&message.to.bare);
-        let room = address.as_ref().and_then(|address| reads.room(address));
+        let room = address.as_ref().and_then(|address| state.rooms.at(address));
         let (Some(address), Some(room), Some(nick)) =
             (&address, room, message.from.resource.clone())
         else {
@@ -281,7 +255,7 @@ impl Messages {
 
         let mut index_keys = index_keys(room, &message, &speaker.bare);
         let author = speaker.bare.local_user(&cx.domain);
-        let author = author.filter(|user| reads.user(user).is_some());
+        let author = author.filter(|user| state.users.contains(user));
         let author = author.map(|user| self.archives.assign_author_key(&user, self.last + 1));
         index_keys.extend(author);
 

@@ -13,8 +13,7 @@ use super::{Appended, Archived, Handling, Message, Messages, room_index_key};
 use crate::quotas::{Quota, message_cost};
 use crate::rooms::{Address, GroupchatMessage, default_nick};
 use crate::{
-    Context, Effect, Exceeded, IndexKey, Lookup, Output, ReadSet, Refusal, Table, TablePut,
-    encoding,
+    Context, Effect, Exceeded, IndexKey, Output, Refusal, State, Table, TablePut, encoding,
 };
 
 /// The maximum number of tombstones that one command can write.
@@ -69,14 +68,6 @@ pub struct ModerationNotice {
     pub history: u32,
 }
 
-impl Retraction {
-    pub(super) fn lookups(&self) -> Vec<Lookup> {
-        let room = self.room.iter();
-        let room = room.map(|room| Lookup::Room(room.address.clone()));
-        room.chain([Lookup::Session(self.by.clone())]).collect()
-    }
-}
-
 /// Whether two archive records are the same message, of which either may be the tombstone.
 pub fn is_same_message(one: &[u8], other: &[u8]) -> bool {
     let envelope = |record: &[u8]| {
@@ -93,7 +84,7 @@ impl Messages {
         &mut self,
         cx: &Context,
         retraction: Retraction,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         let Retraction {
             by,
@@ -102,21 +93,20 @@ impl Messages {
             room,
         } = retraction;
 
-        let is_remote = crate::rooms::is_remote_sender(cx, &by, serial);
-        if !is_remote && reads.session(&by).is_none_or(|one| one.serial != serial) {
-            return Err(Refusal::SessionNotFound(by.to_string()));
+        if !crate::rooms::is_remote_sender(cx, &by, serial) {
+            state.sessions.current(&by, serial)?;
         }
 
-        self.write_tombstones(cx, reads, tombstones, room, Some(serial))
+        self.write_tombstones(cx, state, tombstones, room, Some(serial))
     }
 
     pub(super) fn remove(
         &mut self,
         cx: &Context,
         Removal { tombstones, room }: Removal,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
-        self.write_tombstones(cx, reads, tombstones, Some(room), None)
+        self.write_tombstones(cx, state, tombstones, Some(room), None)
     }
 
     /// A message keeps its first tombstone, and an erased or purged message gets none. `serial` is
@@ -124,7 +114,7 @@ impl Messages {
     pub(super) fn write_tombstones(
         &mut self,
         cx: &Context,
-        reads: &ReadSet,
+        state: &State,
         mut tombstones: Vec<Tombstone>,
         room: Option<RoomRetraction>,
         serial: Option<u64>,
@@ -150,7 +140,7 @@ impl Messages {
                 placeholder: room.placeholder,
             });
             if let Some(notice) = room.notice {
-                output.append(self.announce_moderation(cx, reads, room.address, serial, notice)?);
+                output.append(self.announce_moderation(cx, state, room.address, serial, notice)?);
             }
         }
 
@@ -185,13 +175,13 @@ impl Messages {
     fn announce_moderation(
         &mut self,
         cx: &Context,
-        reads: &ReadSet,
+        state: &State,
         address: Address,
         serial: Option<u64>,
         notice: ModerationNotice,
     ) -> Result<Output, Refusal> {
         let jid = address.jid();
-        let room = reads.room(&address);
+        let room = state.rooms.at(&address);
         let room = room.ok_or_else(|| Refusal::RoomNotFound(jid.to_string()))?;
         let server = BareJid::new(None, &cx.domain);
         let (nick, from) = match serial.map(|serial| room.moderator(serial)).transpose()? {
@@ -214,7 +204,7 @@ impl Messages {
             let cost = message_cost(&message);
             let before = self.daily_usage(&user).bytes_at(cx.at);
             let after = before.saturating_add(cost);
-            reads.quotas.check(Quota::MessageBytes, before, after)?;
+            cx.quotas.check(Quota::MessageBytes, before, after)?;
             index_keys.push(self.archives.assign_author_key(&user, self.last + 1));
             self.charge(cx, user, cost);
         }

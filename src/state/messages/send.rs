@@ -4,13 +4,10 @@ use std::sync::Arc;
 
 use hearth_base::jid::Jid;
 
-use super::{
-    MAX_MESSAGES_PER_COMMAND, Message, Messages, NewMessage, RoomMessageKind, components,
-    other_domain,
-};
+use super::{MAX_MESSAGES_PER_COMMAND, Message, Messages, NewMessage, RoomMessageKind, components};
 use crate::communication_rules::Target;
 use crate::quotas::{Quota, message_cost};
-use crate::{Context, Effect, Event, Exceeded, Output, ReadSet, Refusal, TablePut};
+use crate::{Context, Effect, Event, Exceeded, Output, Refusal, State, TablePut};
 
 impl Messages {
     /// A message that is refused does not fail the command. It is returned to its sender by an event,
@@ -22,10 +19,9 @@ impl Messages {
         serial: u64,
         messages: Vec<NewMessage>,
         history: u32,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
-        let sender = reads.session(from).filter(|one| one.serial == serial);
-        let sender = sender.ok_or_else(|| Refusal::SessionNotFound(from.to_string()))?;
+        let sender = state.sessions.current(from, serial)?;
         if messages.len() > MAX_MESSAGES_PER_COMMAND {
             return Err(Refusal::TooMany(Exceeded::MessagesPerCommand));
         }
@@ -36,7 +32,7 @@ impl Messages {
         let mut bytes_today = bytes_before;
         // The proposer has checked the rules too, but without a read barrier, so its state may have
         // lacked a new rule.
-        let mut check_rules = reads.communication_checker(cx, &from.bare);
+        let mut check_rules = state.communication_checker(cx, &from.bare);
 
         for new in messages {
             // A retried command repeats the sequence numbers.
@@ -52,11 +48,11 @@ impl Messages {
                 handling: new.handling,
             };
             let total = bytes_today.saturating_add(message_cost(&message));
-            let within_quota = reads.quotas.check(Quota::MessageBytes, bytes_today, total);
+            let within_quota = cx.quotas.check(Quota::MessageBytes, bytes_today, total);
             let sent = within_quota.and_then(|()| match new.room {
-                Some(_) => self.send_to_room(cx, reads, serial, &new, history),
+                Some(_) => self.send_to_room(cx, state, serial, &new, history),
                 None => check_rules(Target::Peer(&message.to.bare))
-                    .and_then(|()| self.route(cx, &message, None, reads)),
+                    .and_then(|()| self.route(cx, &message, None, state)),
             });
 
             match sent {
@@ -92,19 +88,20 @@ impl Messages {
         cx: &Context,
         message: &Message,
         caller: Option<&Arc<str>>,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
-        let Some(domain) = other_domain(cx, &message.to) else {
-            let (output, _is_offline) = self.deliver(cx, message, caller, reads)?;
+        let Message { from, to, .. } = message;
+        if to.domain() == cx.domain.as_str() {
+            let (output, _is_offline) = self.deliver(cx, message, caller, state)?;
             return Ok(output);
-        };
+        }
 
-        let component = reads.component(&domain);
-        let link_capacity = reads.capacity(&message.from, &message.to);
-        match (component, link_capacity) {
-            (Some(component), _) => components::check_capacity(component)?,
-            (None, Some(capacity)) => capacity.check()?,
-            (None, None) => return Err(Refusal::UserNotFound(message.to.to_string())),
+        if let Some(component) = state.components.get(to.domain()) {
+            components::check_capacity(component)?;
+        } else {
+            let capacity = state.federation.capacity(from, to);
+            let capacity = capacity.ok_or_else(|| Refusal::UserNotFound(to.to_string()))?;
+            capacity.check()?;
         }
 
         Ok(self.send_out(cx, message.clone(), caller))

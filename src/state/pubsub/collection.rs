@@ -1,20 +1,19 @@
-//! The [`Collection`] implementation for PubSub: lookups, effects of other collections, and
+//! The [`Collection`] implementation for PubSub: commands, effects of other collections, and
 //! snapshot records.
 
 use std::sync::Arc;
 
 use hearth_base::formats::Since;
-use hearth_base::jid::{BareJid, Localpart};
+use hearth_base::jid::BareJid;
 use serde::{Deserialize, Serialize};
 
 use super::config::{AVATAR_DATA, AVATAR_METADATA, ROOM_VCARD};
 use super::node::StoredNode;
-use super::subscribers::check_account;
 use super::{Address, Command, Host, Node, PubSub};
 use crate::changes::{ItemChange, Kind, item_changes};
 use crate::encoding::{self, DecodeError};
 use crate::quotas;
-use crate::{Collection, Context, Effect, Lookup, Output, ReadSet, Records, Refusal};
+use crate::{Collection, Context, Effect, Output, Records, Refusal, State};
 
 #[derive(Serialize, Deserialize)]
 enum Record {
@@ -25,25 +24,31 @@ enum Record {
     Charge(quotas::Record<Address>),
 }
 
+/// Whether this is the JID of a local account.
+pub(super) fn has_account(cx: &Context, state: &State, jid: &BareJid) -> bool {
+    let name = jid.local_name(&cx.domain);
+    name.is_some_and(|name| state.users.contains(name))
+}
+
 impl PubSub {
     pub(super) fn dispatch(
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         match command {
             Command::Create(new) => self.create(cx, new),
             Command::Publish(new) => self.publish(cx, new),
             Command::Retract(items) => self.retract(cx, items),
             Command::Purge(order) => self.purge(cx, order),
-            Command::Delete(order) => self.delete_with_profile(cx, order, reads),
+            Command::Delete(order) => self.delete_with_profile(cx, order, state),
             Command::Configure(new) => self.configure(cx, new),
             Command::Subscribe(request) => self.subscribe(cx, request),
             Command::Unsubscribe(request) => self.unsubscribe(request),
             Command::SetSubscriptions(new) => self.set_subscriptions(cx, new),
             Command::SetAffiliations(new) => self.set_affiliations(cx, new),
-            Command::Restore(new) => self.import_node(cx, &new, reads),
+            Command::Restore(new) => self.import_node(cx, &new, state),
         }
     }
 
@@ -71,32 +76,23 @@ impl PubSub {
 impl Collection for PubSub {
     type Command = Command;
 
-    fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
-        if let Command::Restore(new) = command {
-            return new.lookups(cx);
-        }
-        let user = command.by().and_then(|by| by.user.local_user(&cx.domain));
-        let user = user.map(Lookup::User).into_iter();
-        let profile = super::profile::lookups(cx, command);
-        user.chain(command.quota_question(cx))
-            .chain(profile)
-            .collect()
-    }
-
     fn execute(
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
-        let has_account = |name: &Localpart| reads.user(name).is_some();
         let is_subscription = matches!(command, Command::Subscribe(_) | Command::Unsubscribe(_));
         let may_be_remote = cx.rules().has_federation() && is_subscription;
         let is_local = |by: &&super::Actor| by.user.domain() == cx.domain.as_str();
-        let by = command.by().filter(|by| !may_be_remote || is_local(by));
-        check_account(cx, by, has_account)?;
+        if let Some(by) = command.by().filter(|by| !may_be_remote || is_local(by))
+            && !has_account(cx, state, &by.user)
+        {
+            return Err(Refusal::UserNotFound(by.user.to_string()));
+        }
+
         let Address { host, node } = command.address().clone();
-        let dispatch = |all: &mut Self| all.execute_metered(cx, command, reads);
+        let dispatch = |all: &mut Self| all.execute_metered(cx, command, state);
         if ![AVATAR_DATA, AVATAR_METADATA, ROOM_VCARD].contains(&&*node) {
             return dispatch(self);
         }

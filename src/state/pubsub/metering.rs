@@ -9,7 +9,7 @@ use hearth_base::jid::{BareJid, Localpart};
 use super::{Address, Affiliation, Command, Host, Item, Node, PubSub, Revision};
 use crate::changes::diff_maps;
 use crate::quotas::{self, Charges, Part, Quota, RECORD_OVERHEAD, Tally, list_bytes, text_bytes};
-use crate::{Context, Effect, Lookup, Output, ReadSet, Refusal};
+use crate::{Context, Effect, Output, Refusal, State};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Meter {
@@ -150,13 +150,6 @@ impl Command {
         };
         Some((&self.by()?.user, quotas))
     }
-
-    /// See [`quotas::charge_notifications`].
-    pub(super) fn quota_question(&self, cx: &Context) -> Option<Lookup> {
-        let (user, quotas) = self.payer()?;
-        let sends_messages = quotas.contains(&Quota::MessageBytes);
-        sends_messages.then(|| user.local_user(&cx.domain).map(Lookup::DailyUsage))?
-    }
 }
 
 impl PubSub {
@@ -185,23 +178,23 @@ impl PubSub {
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         let payer = command.payer().filter(|_| cx.rules().enforces_quotas());
         let payer = payer.and_then(|(user, _)| Some((user.local_user(&cx.domain)?, user.clone())));
         let Some((name, user)) = payer else {
-            return self.dispatch(cx, command, reads);
+            return self.dispatch(cx, command, state);
         };
         let address = command.address().clone();
         let old = self.get(&address).cloned();
         let usage = |pubsub: &Self, quota| pubsub.quota_usage(&name, &user, quota);
-        reads.quotas.enforce(self, usage, |pubsub| {
+        cx.quotas.enforce(self, usage, |pubsub| {
             if let (Some(old), Command::SetAffiliations(_)) = (&old, &command) {
                 pubsub.meter.pin(cx, &address, old);
             }
-            let mut output = pubsub.dispatch(cx, command, reads)?;
+            let mut output = pubsub.dispatch(cx, command, state)?;
             pubsub.charge(cx, &name, &address, old.as_deref());
-            quotas::charge_notifications(cx, reads, &name, &mut output)?;
+            quotas::charge_notifications(cx, state, &name, &mut output)?;
             Ok(output)
         })
     }

@@ -3,8 +3,8 @@
 use hearth_base::jid::Localpart;
 
 use super::config::PROFILE;
-use super::{AccessModel, Address, Affiliation, Command, Host, Node, OwnerRequest, PubSub};
-use crate::{Context, Effect, Lookup, Output, ReadSet, Refusal};
+use super::{AccessModel, Address, Affiliation, Host, Node, OwnerRequest, PubSub};
+use crate::{Context, Effect, Output, Refusal, State};
 
 /// The user whose vCard ends with this node, if it is restricted.
 fn owner<'a>(cx: &Context, address: &'a Address) -> Option<&'a Localpart> {
@@ -15,15 +15,6 @@ fn owner<'a>(cx: &Context, address: &'a Address) -> Option<&'a Localpart> {
     }
 }
 
-pub(super) fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
-    let Command::Delete(request) = command else {
-        return Vec::new();
-    };
-    owner(cx, &request.address).map_or_else(Vec::new, |user| {
-        vec![Lookup::User(user.clone()), Lookup::HasDirectory]
-    })
-}
-
 fn is_restricted(node: &Node) -> bool {
     let mut affiliations = node.affiliations();
     node.config.access != AccessModel::Open
@@ -32,9 +23,9 @@ fn is_restricted(node: &Node) -> bool {
 }
 
 /// A vCard that is mapped from LDAP is public whatever the node says.
-fn is_mapped(reads: &ReadSet, user: &Localpart) -> bool {
-    let entry = reads.user(user).and_then(|user| user.entry.as_ref());
-    entry.is_some_and(|entry| entry.has_vcard) && reads.is(&Lookup::HasDirectory)
+fn is_mapped(state: &State, user: &Localpart) -> bool {
+    let entry = state.users.get(user).and_then(|user| user.entry.as_ref());
+    entry.is_some_and(|entry| entry.has_vcard) && state.properties.has_directory()
 }
 
 impl PubSub {
@@ -42,11 +33,11 @@ impl PubSub {
         &mut self,
         cx: &Context,
         request: OwnerRequest,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         let node = self.nodes.get(&request.address);
         let exposed = owner(cx, &request.address)
-            .filter(|user| node.is_some_and(|node| is_restricted(node)) && !is_mapped(reads, user))
+            .filter(|user| node.is_some_and(|node| is_restricted(node)) && !is_mapped(state, user))
             .cloned();
 
         let mut output = self.delete(cx, request)?;

@@ -3,61 +3,27 @@
 
 use std::sync::Arc;
 
-use hearth_base::jid::{BareJid, Localpart};
+use hearth_base::jid::BareJid;
 
+use super::collection::has_account;
 use super::publish::payload_put;
 use super::{Config, Fault, Host, Item, MAX_CACHED_PAYLOAD, Node, NodeChange, NodeImport, PubSub};
-use crate::{Context, Exceeded, Lookup, Output, ReadSet, Refusal};
-
-/// Looks up the accounts that an imported node refers to.
-struct KnownAccounts<'f> {
-    cx: &'f Context,
-    facts: &'f ReadSet,
-}
-
-impl KnownAccounts<'_> {
-    /// JIDs without an account are skipped, so that a later account with that name inherits no
-    /// permissions.
-    fn contains(&self, entity: &BareJid) -> bool {
-        let name = entity.local_user(&self.cx.domain);
-        name.is_some_and(|name| self.facts.user(&name).is_some())
-    }
-}
+use crate::{Context, Exceeded, Output, Refusal, State};
 
 impl NodeImport {
-    pub(super) fn lookups(&self, cx: &Context) -> Vec<Lookup> {
-        let host = match &self.address.host {
-            Host::Account(name) => Some(name.clone()),
-            Host::Service | Host::Room(_) => None,
-        };
-        let affiliated = self.affiliations.iter().map(|(entity, _)| entity);
-        let subscribed = self.subscriptions.iter().map(|(jid, _)| &jid.bare);
-        let publishers = self.items.iter().filter_map(|item| item.publisher.as_ref());
-        let named = affiliated.chain(subscribed).chain(publishers);
-        let local = named.filter_map(|jid| jid.local_user(&cx.domain));
-        let mut names: Vec<Localpart> = local.chain(host).collect();
-        names.sort_unstable();
-        names.dedup();
-        let room = match &self.address.host {
-            Host::Room(room) => Some(Lookup::Room(room.clone())),
-            Host::Service | Host::Account(_) => None,
-        };
-        names.into_iter().map(Lookup::User).chain(room).collect()
-    }
-
-    /// The node without items.
-    fn node(&self, accounts: &KnownAccounts) -> Result<Node, Refusal> {
-        let domain = &accounts.cx.domain;
-        let is_other = |entity: &BareJid| !self.address.host.is_account_of(entity, domain);
+    /// The node without items. JIDs without an account are skipped, so that a later account with that name inherits no
+    /// permissions.
+    fn node(&self, cx: &Context, state: &State) -> Result<Node, Refusal> {
+        let is_other = |entity: &BareJid| !self.address.host.is_account_of(entity, &cx.domain);
         let config = Config::default_for(&self.address).with(&self.settings);
         let mut node = Node::new(config, self.created);
         for (entity, affiliation) in &self.affiliations {
-            if is_other(entity) && accounts.contains(entity) {
+            if is_other(entity) && has_account(cx, state, entity) {
                 node.affiliations.insert(entity.clone(), *affiliation);
             }
         }
         for (jid, subscription) in &self.subscriptions {
-            if accounts.contains(&jid.bare) {
+            if has_account(cx, state, &jid.bare) {
                 let subscriber = (jid.bare.clone(), jid.resource.clone());
                 node.subscriptions.insert(subscriber, *subscription);
             }
@@ -79,18 +45,17 @@ impl PubSub {
         &mut self,
         cx: &Context,
         new: &NodeImport,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         match &new.address.host {
-            Host::Account(name) if reads.user(name).is_none() => {
+            Host::Account(name) if !state.users.contains(name) => {
                 return Err(Refusal::UserNotFound(name.to_string()));
             }
-            Host::Room(room) if reads.room(room).is_none() => {
+            Host::Room(room) if state.rooms.at(room).is_none() => {
                 return Err(Refusal::RoomNotFound(room.room.to_string()));
             }
             _ => {}
         }
-        let accounts = KnownAccounts { cx, facts: reads };
         let old = self.find(&new.address).ok();
         if old.is_none() && self.usage(&new.address.host).nodes >= u64::from(new.limits.nodes) {
             return Err(Refusal::TooMany(Exceeded::PubSubNodes));
@@ -105,10 +70,10 @@ impl PubSub {
             Some(old) if !new.replaces => old,
             old => Node {
                 items: old.map(|old| old.items).unwrap_or_default(),
-                ..new.node(&accounts)?
+                ..new.node(cx, state)?
             },
         };
-        let payloads = node.import_items(new, self.last, &accounts)?;
+        let payloads = node.import_items(cx, new, self.last, state)?;
         let bytes = (self.usage(&new.address.host).bytes + node.bytes()).saturating_sub(before);
         if bytes > new.limits.bytes {
             return Err(Refusal::TooMany(Exceeded::PepBytes));
@@ -136,9 +101,10 @@ impl Node {
     /// Inserts imported items in timestamp order. Returns their payloads, numbered after `last`.
     fn import_items(
         &mut self,
+        cx: &Context,
         new: &NodeImport,
         last: u64,
-        accounts: &KnownAccounts,
+        state: &State,
     ) -> Result<Vec<(u64, Arc<str>)>, Refusal> {
         if !self.config.persists {
             self.items.clear();
@@ -161,8 +127,8 @@ impl Node {
             let payload = Arc::clone(&imported.payload);
             let publisher = imported.publisher.as_ref();
             let is_other = |entity: &&BareJid| {
-                !new.address.host.is_account_of(entity, &accounts.cx.domain)
-                    && accounts.contains(entity)
+                !new.address.host.is_account_of(entity, &cx.domain)
+                    && has_account(cx, state, entity)
             };
             let item = Item {
                 id: Arc::clone(&imported.id),

@@ -6,8 +6,8 @@ use hearth_base::jid::{BareJid, Jid, Localpart};
 
 use super::publish::actor_affiliation;
 use super::{
-    Actor, Address, Affiliation, AffiliationChanges, Fault, Host, Node, NodeChange, PubSub,
-    Subscription, SubscriptionChanges, SubscriptionRequest, Unsubscription,
+    Address, Affiliation, AffiliationChanges, Fault, Host, Node, NodeChange, PubSub, Subscription,
+    SubscriptionChanges, SubscriptionRequest, Unsubscription,
 };
 use crate::cleanups::Slice;
 use crate::messages::{Handling, Message};
@@ -373,17 +373,4 @@ fn request_approval(
         effects: messages.map(Effect::MessageOffered).collect(),
         ..Output::default()
     })
-}
-
-/// Checks that the requesting client has a local account.
-pub(super) fn check_account(
-    cx: &Context,
-    by: Option<&Actor>,
-    has_account: impl Fn(&Localpart) -> bool,
-) -> Result<(), Refusal> {
-    let Some(by) = by else { return Ok(()) };
-    match by.user.local_user(&cx.domain).filter(has_account) {
-        Some(_) => Ok(()),
-        None => Err(Refusal::UserNotFound(by.user.to_string())),
-    }
 }

@@ -2,11 +2,11 @@
 
 use hearth_base::jid::BareJid;
 
-use super::occupants::{affiliation_of, entry_role};
+use super::occupants::{affiliation, entry_role};
 use super::{GroupchatMessage, Room};
 use crate::affiliations::Affiliation;
 use crate::messages::{Messages, RoomPost};
-use crate::{Context, ReadSet, Refusal};
+use crate::{Context, Refusal, State};
 
 impl Room {
     /// The discussion history without the messages whose retention has ended, oldest first.
@@ -46,14 +46,14 @@ impl RoomPost {
         &self,
         cx: &Context,
         from: &BareJid,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<(), Refusal> {
         // The command itself refuses a missing or locked room.
-        let Some(room) = reads.room(&self.address).filter(|room| !room.is_locked) else {
+        let Some(room) = state.rooms.at(&self.address).filter(|room| !room.is_locked) else {
             return Ok(());
         };
         room.check_access(
-            affiliation_of(room, from, reads),
+            affiliation(state, room, from),
             room.occupant_of(from).is_some(),
         )?;
         match &self.nick {

@@ -1,4 +1,4 @@
-//! The [`Collection`] implementation for rooms: lookups, effects of other collections, and snapshot
+//! The [`Collection`] implementation for rooms: commands, effects of other collections, and snapshot
 //! records.
 
 use std::sync::Arc;
@@ -8,23 +8,18 @@ use hearth_base::jid::{BareJid, Domain, Localpart};
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
-use super::definition::Definition;
-use super::entity::UserOrGroup;
 use super::event::{Cause, LeaveReason, RoomEvent};
 use super::lost::LostOccupant;
 use super::occupants::push_history;
-use super::registration::Registration;
 use super::room::{Address, Room, StoredRoom};
-use super::{Command, NewVcard, Rooms};
+use super::{Command, Rooms};
 use crate::affiliations::Affiliate;
 use crate::changes::{ItemChange, Kind, diff_maps, item_changes};
 use crate::cleanups::Slice;
 use crate::encoding::{self, DecodeError};
 use crate::groups::PresumedGroup;
 use crate::quotas;
-use crate::{
-    Collection, Context, Effect, Item, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
-};
+use crate::{Collection, Context, Effect, Item, Output, Records, Refusal, State};
 
 #[derive(Serialize, Deserialize)]
 enum Record {
@@ -43,11 +38,11 @@ impl Rooms {
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         match command {
-            Command::Define(definition) => self.define(cx, *definition, reads),
-            Command::DefineEach(definitions) => Ok(self.define_each(cx, definitions, reads)),
+            Command::Define(definition) => self.define(cx, *definition, state),
+            Command::DefineEach(definitions) => Ok(self.define_each(cx, definitions, state)),
             Command::Destroy {
                 address,
                 retire,
@@ -62,54 +57,54 @@ impl Rooms {
                     alternative,
                     password,
                 };
-                self.destroy(cx, reads, address, retire, by.as_ref(), cause)
+                self.destroy(cx, state, address, retire, by.as_ref(), cause)
             }
-            Command::Grant(grant) => self.grant(cx, reads, grant),
+            Command::Grant(grant) => self.grant(cx, state, grant),
             Command::Revoke {
                 address,
                 affiliation,
                 name,
-            } => self.revoke(reads, &address, affiliation, &name),
+            } => self.revoke(state, &address, affiliation, &name),
             Command::Invite {
                 address,
                 names,
                 reason,
                 by,
-            } => self.invite(cx, reads, &address, &names, reason.as_deref(), by),
-            Command::Enter { address, entrant } => self.enter(cx, reads, &address, entrant),
+            } => self.invite(cx, state, &address, &names, reason.as_deref(), by),
+            Command::Enter { address, entrant } => self.enter(cx, state, &address, entrant),
             Command::Leave {
                 address,
                 serial,
                 presence: farewell,
-            } => self.leave(cx, reads, &address, (serial, farewell), LeaveReason::Left),
+            } => self.leave(cx, state, &address, (serial, farewell), LeaveReason::Left),
             Command::Evict((address, serial)) => {
                 let leaving = (serial, Arc::default());
-                self.leave(cx, reads, &address, leaving, LeaveReason::Unreachable)
+                self.leave(cx, state, &address, leaving, LeaveReason::Unreachable)
             }
-            Command::Register(registration) => self.register(cx, reads, registration),
+            Command::Register(registration) => self.register(cx, state, registration),
             Command::Moderate {
                 address,
                 by,
                 serial,
                 changes,
-            } => self.moderate(cx, reads, &address, (&by, serial), changes),
+            } => self.moderate(cx, state, &address, (&by, serial), changes),
             Command::Configure {
                 address,
                 by,
                 settings,
-            } => self.configure(cx, reads, &address, by.as_ref(), *settings),
+            } => self.configure(cx, state, &address, by.as_ref(), *settings),
             Command::Expire(before) => Ok(self.expire(before)),
             Command::SetRole {
                 address,
                 nicks,
                 role,
                 reason,
-            } => self.set_roles(cx, reads, &address, &nicks, (role, reason)),
+            } => self.set_roles(cx, state, &address, &nicks, (role, reason)),
             Command::Retire(addresses) => self.retire(addresses),
             Command::ExpireLostOccupants(before) => Ok(self.expire_lost(before)),
-            Command::SetVcard(new) => self.set_vcard(reads, new),
-            Command::Decline(decline) => self.decline(cx, reads, &decline),
-            Command::Patch(patch) => self.patch(cx, reads, *patch),
+            Command::SetVcard(new) => self.set_vcard(state, new),
+            Command::Decline(decline) => self.decline(cx, state, &decline),
+            Command::Patch(patch) => self.patch(cx, state, *patch),
         }
     }
 
@@ -224,86 +219,9 @@ impl Rooms {
 impl Collection for Rooms {
     type Command = Command;
 
-    fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
-        let service = |address: &Address| Lookup::HasService(address.service.clone());
-        let about = |address, names: &[UserOrGroup]| {
-            let groups = names.iter().filter_map(UserOrGroup::lookup);
-            groups.chain([service(address)]).collect()
-        };
-        let mut lookups: Vec<Lookup> = match command {
-            Command::Define(definition) => definition.lookups().collect(),
-            Command::DefineEach(definitions) => {
-                definitions.iter().flat_map(Definition::lookups).collect()
-            }
-            Command::Patch(patch) => patch.lookups(),
-            Command::Grant(grant) => about(&grant.address, &grant.names),
-            Command::Revoke { address, name, .. } => about(address, std::slice::from_ref(name)),
-            Command::Invite {
-                address, names, by, ..
-            } => {
-                let mut lookups: Vec<_> = about(address, names);
-                if let Some((by, _)) = by {
-                    lookups.extend(names.iter().filter_map(|name| name.privacy_lookup(by)));
-                }
-                lookups
-            }
-            Command::Enter { address, entrant } => {
-                let mut lookups = vec![
-                    service(address),
-                    Lookup::GroupsOf(entrant.session.bare.clone()),
-                    Lookup::Session(entrant.session.clone()),
-                ];
-                if cx.rules().removes_denied_occupants() {
-                    lookups.push(Lookup::CommunicationRules);
-                }
-                lookups
-            }
-            Command::Register(Registration { address, user, .. }) => {
-                vec![service(address), Lookup::GroupsOf(user.clone())]
-            }
-            Command::Moderate { address, by, .. } => {
-                vec![service(address), Lookup::GroupsOf(by.bare.clone())]
-            }
-            Command::Configure {
-                address,
-                by: Some(by),
-                ..
-            }
-            | Command::Destroy {
-                address,
-                by: Some(by),
-                ..
-            }
-            | Command::SetVcard(NewVcard { address, by, .. }) => {
-                vec![service(address), Lookup::GroupsOf(by.clone())]
-            }
-            Command::Destroy { address, .. }
-            | Command::Configure { address, .. }
-            | Command::SetRole { address, .. }
-            | Command::Evict((address, _))
-            | Command::Leave { address, .. } => vec![service(address)],
-            Command::Decline(decline) => decline
-                .lookups(cx)
-                .chain([service(&decline.address)])
-                .collect(),
-            Command::Expire(_) | Command::Retire(_) | Command::ExpireLostOccupants(_) => Vec::new(),
-        };
-        lookups.extend(command.quota_question(cx));
-        lookups
-    }
-
-    fn lookup(&self, lookup: &Lookup) -> LookupResult {
-        match lookup {
-            Lookup::Room(address) | Lookup::Occupant(address, _) => {
-                LookupResult::Room(self.get(&address.service, &address.room).cloned())
-            }
-            _ => LookupResult::Unknown,
-        }
-    }
-
     fn content(&self, item: &Item) -> Option<Vec<u8>> {
         match item {
-            Item::Room(address) => Some(self.get(&address.service, &address.room)?.content()),
+            Item::Room(address) => Some(self.at(address)?.content()),
             _ => None,
         }
     }
@@ -312,9 +230,9 @@ impl Collection for Rooms {
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
-        self.execute_metered(cx, command, reads)
+        self.execute_metered(cx, command, state)
     }
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use super::{Address, Room, Rooms};
-use crate::{Context, Lookup, Output, ReadSet, Refusal};
+use crate::{Context, Output, Refusal, State};
 
 /// How many invitations a room remembers. Older ones can still be accepted, but not declined.
 const MAX_REMEMBERED_INVITATIONS: usize = 1_000;
@@ -29,13 +29,6 @@ pub(super) struct SentInvitation {
 fn parties(invitee: &BareJid, inviter: &BareJid) -> [u8; 16] {
     let digest: [u8; 32] = Sha256::digest([invitee.as_str(), inviter.as_str()].join(" ")).into();
     digest.first_chunk().copied().unwrap_or_default()
-}
-
-impl Decline {
-    pub(super) fn lookups(&self, cx: &Context) -> impl Iterator<Item = Lookup> {
-        let accounts = [&self.invitee, &self.inviter].map(|jid| jid.local_user(&cx.domain));
-        accounts.into_iter().flatten().map(Lookup::User)
-    }
 }
 
 impl Room {
@@ -69,16 +62,16 @@ impl Rooms {
     pub(super) fn decline(
         &mut self,
         cx: &Context,
-        reads: &ReadSet,
+        state: &State,
         decline: &Decline,
     ) -> Result<Output, Refusal> {
-        let mut room = self.find(reads, &decline.address)?;
+        let mut room = self.find(state, &decline.address)?;
         let position = room.invitation(decline).ok_or(Refusal::NotAllowed)?;
         let invitation = room.invitations.remove(position);
         let is_later_account = |jid: &BareJid| {
             let user = jid
-                .local_user(&cx.domain)
-                .and_then(|name| reads.user(&name));
+                .local_name(&cx.domain)
+                .and_then(|name| state.users.get(name));
             user.is_some_and(|user| user.created > invitation.at)
         };
         if is_later_account(&decline.invitee) || is_later_account(&decline.inviter) {

@@ -16,7 +16,7 @@ use super::settings::Settings;
 use super::{ROOMS_MAX, Rooms, invite};
 use crate::affiliations::{Affiliate, Affiliation, MAX_AFFILIATES};
 use crate::diff::difference;
-use crate::{Context, Effect, Exceeded, Lookup, Output, ReadSet, Refusal};
+use crate::{Context, Effect, Exceeded, Output, Refusal, State};
 
 /// One entry in the affiliations of a [`Definition`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -72,31 +72,19 @@ pub(super) struct Resolved {
 }
 
 impl Definition {
-    pub(super) fn lookups(&self) -> impl Iterator<Item = Lookup> {
-        let names = self.affiliations.iter().map(|entry| &entry.name);
-        let service = Lookup::HasService(self.address.service.clone());
-        let overwrite = self.overwrite.as_ref();
-        let default_owner = overwrite.and_then(|overwrite| overwrite.default_owner.clone());
-
-        names
-            .filter_map(UserOrGroup::lookup)
-            .chain([service, Lookup::ServicesFull])
-            .chain(default_owner.map(Lookup::IsAdmin))
-    }
-
     /// What each entry of the affiliations stands for.
     fn affiliates(
         &self,
         old: Option<&Room>,
-        reads: &ReadSet,
+        state: &State,
         rooms: &Rooms,
     ) -> Result<Vec<Affiliate>, Refusal> {
         let affiliate = |entry: &AffiliationEntry| match &entry.name {
             UserOrGroup::Bare(name) => {
                 let list = old.map(|room| (room, entry.affiliation));
-                Ok(Affiliate::User(name.resolve(reads, list).clone()))
+                Ok(Affiliate::User(name.meaning(state, list).clone()))
             }
-            name => name.affiliate(reads, entry.affiliation, rooms),
+            name => name.affiliate(state, entry.affiliation, rooms),
         };
         self.affiliations.iter().map(affiliate).collect()
     }
@@ -152,12 +140,12 @@ impl Definition {
     }
 
     /// Returns the effect that creates the service, if it is missing and may be created.
-    fn service(&self, reads: &ReadSet) -> Result<Option<Effect>, Refusal> {
+    fn service(&self, state: &State) -> Result<Option<Effect>, Refusal> {
         let service = &self.address.service;
         match &self.service {
-            _ if reads.has_service(service) => Ok(None),
+            _ if state.services.contains(service) => Ok(None),
             None => Err(Refusal::ServiceNotFound(service.to_string())),
-            Some(_) if reads.services_full() => Err(Refusal::TooMany(Exceeded::ChatServices)),
+            Some(_) if state.services.is_full() => Err(Refusal::TooMany(Exceeded::ChatServices)),
             Some(name) => Ok(Some(Effect::ServiceNeeded {
                 service: service.clone(),
                 name: name.clone(),
@@ -212,16 +200,19 @@ impl Rooms {
         &mut self,
         cx: &Context,
         definition: Definition,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
-        let old = self.get(&definition.address.service, &definition.address.room);
+        let old = self.at(&definition.address);
         let old = old.map(Arc::as_ref);
-        let affiliates = definition.affiliates(old, reads, self)?;
-        let is_admin = |jid: &BareJid| reads.is(&Lookup::IsAdmin(jid.clone()));
+        let affiliates = definition.affiliates(old, state, self)?;
+        let is_admin = |jid: &BareJid| {
+            let name = cx.username(jid);
+            name.is_some_and(|name| state.properties.is_admin(&name, &jid.to_domain()))
+        };
         let resolved = definition.resolve(old, affiliates, is_admin)?;
 
         let mut output = Output {
-            effects: definition.service(reads)?.into_iter().collect(),
+            effects: definition.service(state)?.into_iter().collect(),
             ..Output::default()
         };
         let exists = old.is_some();
@@ -242,7 +233,7 @@ impl Rooms {
         room.created = definition.created.unwrap_or(room.created);
         let address = definition.address;
         if definition.invite {
-            output.append(invitations(cx, &address, &room, reads, &before, exists)?);
+            output.append(invitations(cx, &address, &room, state, &before, exists)?);
         }
         let created = (!exists).then_some(RoomEvent::Created);
         let imported = definition.imported.unwrap_or_default();
@@ -271,7 +262,7 @@ impl Rooms {
         address: &Address,
         new: &Room,
     ) -> Timestamp {
-        let old = self.get(&address.service, &address.room);
+        let old = self.at(address);
         let is_unchanged = old.is_some_and(|old| old.visible_fields() == new.visible_fields());
 
         match is_unchanged && cx.rules().ignores_unchanged_updates() {
@@ -350,7 +341,7 @@ fn invitations(
     cx: &Context,
     address: &Address,
     room: &Room,
-    reads: &ReadSet,
+    state: &State,
     before: &PreviousAffiliations,
     exists: bool,
 ) -> Result<Output, Refusal> {
@@ -371,7 +362,7 @@ fn invitations(
             cx,
             address,
             room,
-            reads,
+            state,
             affiliation,
             new,
         )?);

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Room, Rooms};
 use crate::affiliations::{Affiliate, Affiliation};
-use crate::{Lookup, ReadSet, Refusal, State};
+use crate::{Refusal, State};
 
 /// A user or group, parsed as far as possible without knowing which groups exist.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,13 +46,13 @@ impl BareName {
         &self.account
     }
 
-    fn username(&self) -> Option<Localpart> {
-        self.account.local_user(&self.account.to_domain())
-    }
-
+    /// What it means in a room's list.
+    ///
     /// A domain that the list already has stays one, because clients write back what they have read. Otherwise an existing
     /// account wins. If there is none, a name with a dot is a domain, as in Openfire.
-    fn jid(&self, list: Option<(&Room, Affiliation)>, has_account: bool) -> &BareJid {
+    pub fn meaning(&self, state: &State, list: Option<(&Room, Affiliation)>) -> &BareJid {
+        let name = self.account.node();
+        let has_account = name.is_some_and(|name| state.users.contains(name));
         let is_stored = |domain: &BareJid| {
             let entry = Affiliate::User(domain.clone());
             list.is_some_and(|(room, has)| room.affiliations.of(&entry) == Some(has))
@@ -62,18 +62,6 @@ impl BareName {
             Some(domain) if is_stored(domain) || !has_account && domain.contains('.') => domain,
             _ => &self.account,
         }
-    }
-
-    /// What it means in a room's list, during the execution of a command.
-    pub(super) fn resolve(&self, reads: &ReadSet, list: Option<(&Room, Affiliation)>) -> &BareJid {
-        let account = self.username().and_then(|name| reads.user(&name));
-        self.jid(list, account.is_some())
-    }
-
-    /// What it would mean in a room's list in this state.
-    pub fn meaning(&self, state: &State, list: Option<(&Room, Affiliation)>) -> &BareJid {
-        let name = self.username();
-        self.jid(list, name.is_some_and(|name| state.users.contains(&name)))
     }
 }
 
@@ -93,14 +81,6 @@ pub(super) enum Entity {
 }
 
 impl UserOrGroup {
-    pub(super) fn lookup(&self) -> Option<Lookup> {
-        match self {
-            Self::Jid(_) => None,
-            Self::Group(name) | Self::Either(name, _) => Some(Lookup::Group(name.clone())),
-            Self::Bare(name) => name.username().map(Lookup::User),
-        }
-    }
-
     /// The user that it names, unless it turns out to be a group or a domain.
     pub fn user(&self) -> Option<&BareJid> {
         match self {
@@ -109,11 +89,6 @@ impl UserOrGroup {
             Self::Bare(name) => Some(&name.account),
             Self::Group(_) => None,
         }
-    }
-
-    /// For a user, the lookup of their privacy lists as they apply to `sender`.
-    pub(super) fn privacy_lookup(&self, sender: &Jid) -> Option<Lookup> {
-        Some(Lookup::privacy(self.user()?, &sender.bare))
     }
 
     /// What it would stand for in a room's list in this state. A group need not exist.
@@ -128,11 +103,11 @@ impl UserOrGroup {
         }
     }
 
-    pub(super) fn resolve(&self, reads: &ReadSet) -> Result<Entity, Refusal> {
+    pub(super) fn resolve(&self, state: &State) -> Result<Entity, Refusal> {
         match self {
             Self::Jid(jid) => Ok(Entity::Jid(jid.clone())),
-            Self::Bare(name) => Ok(Entity::Jid(name.resolve(reads, None).clone().into())),
-            Self::Group(name) | Self::Either(name, _) if reads.group(name).is_some() => {
+            Self::Bare(name) => Ok(Entity::Jid(name.meaning(state, None).clone().into())),
+            Self::Group(name) | Self::Either(name, _) if state.groups.contains(name) => {
                 Ok(Entity::Group(name.clone()))
             }
             Self::Group(name) => Err(Refusal::GroupNotFound(name.clone())),
@@ -145,7 +120,7 @@ impl UserOrGroup {
     /// still bans it.
     pub(super) fn affiliate(
         &self,
-        reads: &ReadSet,
+        state: &State,
         affiliation: Affiliation,
         rooms: &Rooms,
     ) -> Result<Affiliate, Refusal> {
@@ -156,7 +131,7 @@ impl UserOrGroup {
             }
         }
 
-        Ok(match self.resolve(reads)? {
+        Ok(match self.resolve(state)? {
             Entity::Jid(jid) => Affiliate::User(jid.into_bare()),
             Entity::Group(name) => Affiliate::Group(name),
         })
@@ -164,10 +139,8 @@ impl UserOrGroup {
 }
 
 /// The JIDs of a group's members and admins.
-pub(super) fn group_members(reads: &ReadSet, group: &str) -> impl Iterator<Item = Jid> {
-    let group_members = reads
-        .group(group)
-        .into_iter()
-        .flat_map(|group| group.members());
-    group_members.cloned().map(Jid::from)
+pub(super) fn group_members(state: &State, group: &str) -> impl Iterator<Item = Jid> {
+    let group = state.groups.get(group).into_iter();
+    let members = group.flat_map(|group| group.members());
+    members.cloned().map(Jid::from)
 }

@@ -9,7 +9,7 @@ use super::event::Cause;
 use super::room::{Address, Room, check_affiliations};
 use super::{Rooms, invite};
 use crate::affiliations::{Affiliate, Affiliation};
-use crate::{Context, Output, ReadSet, Refusal};
+use crate::{Context, Output, Refusal, State};
 
 /// Grants an affiliation to several users and groups atomically.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,15 +27,15 @@ impl Rooms {
     pub(super) fn grant(
         &mut self,
         cx: &Context,
-        reads: &ReadSet,
+        state: &State,
         grant: Grant,
     ) -> Result<Output, Refusal> {
         let named = grant
             .names
             .iter()
-            .map(|name| name.affiliate(reads, grant.affiliation, self));
+            .map(|name| name.affiliate(state, grant.affiliation, self));
         let named: Vec<Affiliate> = named.collect::<Result<_, _>>()?;
-        let mut room = self.find(reads, &grant.address)?;
+        let mut room = self.find(state, &grant.address)?;
         room.affiliations.follow_rules(cx);
         let owners = room.affiliations.owners();
         let mut changed = if grant.replace {
@@ -52,7 +52,7 @@ impl Rooms {
         let mut output = Output::default();
         if grant.invite && grant.affiliation != Affiliation::Outcast {
             let address = &grant.address;
-            output = invite::new_affiliates(cx, address, &room, reads, grant.affiliation, &new)?;
+            output = invite::new_affiliates(cx, address, &room, state, grant.affiliation, &new)?;
         }
         changed.extend(new);
         let cause = Cause::default();
@@ -69,13 +69,13 @@ impl Rooms {
 
     pub(super) fn revoke(
         &mut self,
-        reads: &ReadSet,
+        state: &State,
         address: &Address,
         affiliation: Affiliation,
         name: &UserOrGroup,
     ) -> Result<Output, Refusal> {
-        let affiliate = name.affiliate(reads, affiliation, self)?;
-        let mut room = self.find(reads, address)?;
+        let affiliate = name.affiliate(state, affiliation, self)?;
+        let mut room = self.find(state, address)?;
         let owners = room.affiliations.owners();
         if room.affiliations.of(&affiliate) != Some(affiliation) {
             return Err(Refusal::NotAffiliated(affiliation.as_str().into()));

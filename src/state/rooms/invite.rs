@@ -13,7 +13,7 @@ use super::room::{Address, Room, check_affiliations};
 use super::settings::Password;
 use crate::affiliations::{Affiliate, Affiliation};
 use crate::messages::{Handling, Message};
-use crate::{Context, Effect, Exceeded, Output, ReadSet, Refusal};
+use crate::{Context, Effect, Exceeded, Output, Refusal, State};
 
 /// The maximum number of users that can be invited at once.
 pub(crate) const INVITATIONS_MAX: usize = 10_000;
@@ -29,7 +29,7 @@ impl Rooms {
     pub(super) fn invite(
         &mut self,
         cx: &Context,
-        reads: &ReadSet,
+        state: &State,
         address: &Address,
         names: &[UserOrGroup],
         reason: Option<&str>,
@@ -37,21 +37,21 @@ impl Rooms {
     ) -> Result<Output, Refusal> {
         let is_blocked = |jid: &Jid| {
             let by = by.as_ref();
-            by.is_some_and(|(by, _)| reads.rejects_invitations(&jid.bare, by))
+            by.is_some_and(|(by, _)| state.rejects_invitations(cx, &jid.bare, by))
         };
         let mut to = BTreeSet::new();
         for name in names {
-            match name.resolve(reads)? {
+            match name.resolve(state)? {
                 Entity::Jid(jid) if is_blocked(&jid) => {}
                 Entity::Jid(jid) => drop(to.insert(jid)),
-                Entity::Group(group) => to.extend(group_members(reads, &group)),
+                Entity::Group(group) => to.extend(group_members(state, &group)),
             }
         }
         if cx.rules().has_one_delivery_path() {
             let mut accounts = BTreeSet::new();
             to.retain(|jid| accounts.insert(jid.bare.clone()));
         }
-        let mut room = self.find(reads, address)?;
+        let mut room = self.find(state, address)?;
         room.affiliations.follow_rules(cx);
         if let Some((_, serial)) = &by {
             check_inviter(&room, *serial)?;
@@ -115,7 +115,7 @@ pub(super) fn new_affiliates<'a>(
     cx: &Context,
     address: &Address,
     room: &Room,
-    reads: &ReadSet,
+    state: &State,
     affiliation: Affiliation,
     affiliates: impl IntoIterator<Item = &'a Affiliate>,
 ) -> Result<Output, Refusal> {
@@ -123,7 +123,7 @@ pub(super) fn new_affiliates<'a>(
     for affiliate in affiliates {
         match affiliate {
             Affiliate::User(jid) => to.push(Jid::from(jid.clone())),
-            Affiliate::Group(group) => to.extend(group_members(reads, group)),
+            Affiliate::Group(group) => to.extend(group_members(state, group)),
         }
     }
     let reason = format!("You are {} of room {}", affiliation.as_str(), address.room);

@@ -9,7 +9,7 @@ use super::moderation::ModerationAction;
 use super::{Address, Command, Room, Rooms, UserOrGroup};
 use crate::affiliations::{Affiliate, Affiliation};
 use crate::quotas::{self, Charges, Part, Quota, RECORD_OVERHEAD, Tally, text_bytes};
-use crate::{Context, Lookup, Output, ReadSet, Refusal};
+use crate::{Context, Output, Refusal, State};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Meter {
@@ -130,13 +130,6 @@ impl Command {
         Some((self.writer()?.0, quotas))
     }
 
-    /// See [`quotas::charge_notifications`].
-    pub(super) fn quota_question(&self, cx: &Context) -> Option<Lookup> {
-        let (user, quotas) = self.payer()?;
-        let sends_messages = quotas.contains(&Quota::MessageBytes);
-        sends_messages.then(|| user.local_user(&cx.domain).map(Lookup::DailyUsage))?
-    }
-
     /// The parts of its room that a user's command can write.
     fn parts(&self) -> Vec<Part> {
         let ranked = |rank: &ModerationAction| match rank {
@@ -178,28 +171,28 @@ impl Rooms {
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         let writer = command.writer().filter(|_| cx.rules().enforces_quotas());
         let writer = writer.and_then(|(user, address)| {
             Some((user.local_user(&cx.domain)?, user.clone(), address.clone()))
         });
         let Some((name, user, address)) = writer else {
-            return self.dispatch(cx, command, reads);
+            return self.dispatch(cx, command, state);
         };
-        let old = self.get(&address.service, &address.room).cloned();
+        let old = self.at(&address).cloned();
         if old.is_some() && matches!(command, Command::Enter { .. }) {
-            return self.dispatch(cx, command, reads);
+            return self.dispatch(cx, command, state);
         }
         let usage = |rooms: &Self, quota| rooms.quota_usage(&name, &user, quota);
-        reads.quotas.enforce(self, usage, |rooms| {
+        cx.quotas.enforce(self, usage, |rooms| {
             if let (Some(old), Command::Moderate { .. }) = (&old, &command) {
                 rooms.meter.pin(cx, &address, old);
             }
             let parts = command.parts();
-            let mut output = rooms.dispatch(cx, command, reads)?;
+            let mut output = rooms.dispatch(cx, command, state)?;
             rooms.charge(cx, &name, &address, old.as_deref(), parts);
-            quotas::charge_notifications(cx, reads, &name, &mut output)?;
+            quotas::charge_notifications(cx, state, &name, &mut output)?;
             Ok(output)
         })
     }
@@ -213,7 +206,7 @@ impl Rooms {
         old: Option<&Room>,
         parts: Vec<Part>,
     ) {
-        let Some(new) = self.get(&address.service, &address.room).cloned() else {
+        let Some(new) = self.at(address).cloned() else {
             return;
         };
         let Some(old) = old else {

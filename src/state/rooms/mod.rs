@@ -53,8 +53,8 @@ use hearth_base::jid::{BareJid, Domain, Jid, Localpart, Resource};
 use imbl::{OrdMap, OrdSet};
 pub use lost_groups::{banned_as, deleted_group_name};
 pub use moderation::{Change, ModerationAction};
-pub use occupants::{BODY_MAX, JoinRequest};
-pub(crate) use occupants::{PRESENCE_MAX, affiliation_of};
+pub(crate) use occupants::PRESENCE_MAX;
+pub use occupants::{BODY_MAX, JoinRequest, affiliation};
 pub use overwrite::{AffiliationList, Overwrite};
 pub use patch::Patch;
 pub use registration::Registration;
@@ -75,7 +75,7 @@ use super::groups::PresumedMembers;
 use super::pubsub::{Host, Revision};
 use super::util::multimap::MultiMap;
 use super::util::prefix_scan::prefix_scan;
-use super::{Context, Effect, Event, Exceeded, Output, ReadSet, Refusal, Reply};
+use super::{Context, Effect, Event, Exceeded, Output, Refusal, Reply, State};
 
 /// The maximum number of rooms.
 pub(crate) const ROOMS_MAX: usize = 1_000_000;
@@ -212,6 +212,10 @@ impl Rooms {
         self.services.get(service)?.get(room)
     }
 
+    pub fn at(&self, address: &Address) -> Option<&Arc<Room>> {
+        self.get(&address.service, &address.room)
+    }
+
     pub fn iter(&self) -> impl Iterator<Item = (Address, &Arc<Room>)> {
         self.services.iter().flat_map(|(service, rooms)| {
             rooms.iter().map(|(name, room)| {
@@ -258,7 +262,7 @@ impl Rooms {
     ) -> impl Iterator<Item = (&'a Address, Affiliation)> + 'a {
         let rooms = self.by_affiliate.get(affiliate);
         rooms.filter_map(|address| {
-            let room = self.get(&address.service, &address.room)?;
+            let room = self.at(address)?;
             Some((address, room.affiliations.of(affiliate)?))
         })
     }
@@ -296,13 +300,13 @@ impl Rooms {
 
     /// A cheap copy of a room, to be changed and passed to [`Rooms::insert`].
     fn copy(&self, address: &Address) -> Option<Room> {
-        let room = self.get(&address.service, &address.room)?;
+        let room = self.at(address)?;
         Some(Room::clone(room))
     }
 
     /// Like [`Rooms::copy`], but fails if the service or the room is missing.
-    fn find(&self, reads: &ReadSet, address: &Address) -> Result<Room, Refusal> {
-        if !reads.has_service(&address.service) {
+    fn find(&self, state: &State, address: &Address) -> Result<Room, Refusal> {
+        if !state.services.contains(&address.service) {
             return Err(Refusal::ServiceNotFound(address.service.to_string()));
         }
         self.copy(address)
@@ -384,8 +388,8 @@ impl Rooms {
         }
     }
 
-    fn set_vcard(&self, reads: &ReadSet, new: NewVcard) -> Result<Output, Refusal> {
-        self.find_as_owner(reads, &new.address, &new.by)?;
+    fn set_vcard(&self, state: &State, new: NewVcard) -> Result<Output, Refusal> {
+        self.find_as_owner(state, &new.address, &new.by)?;
         Ok(Output::with_effect(Effect::ItemsRevised {
             host: Host::Room(new.address),
             revision: new.revision,
@@ -407,7 +411,7 @@ impl Rooms {
         cause: &Cause,
         output: &mut Output,
     ) {
-        if let Some(room) = self.get(&address.service, &address.room) {
+        if let Some(room) = self.at(address) {
             output
                 .events
                 .extend(events.into_iter().map(|event| Event::Room {
@@ -431,7 +435,7 @@ impl Rooms {
         cause: &Cause,
         output: &mut Output,
     ) {
-        let old = self.get(&address.service, &address.room).cloned();
+        let old = self.at(address).cloned();
         for affiliate in &affiliates {
             let before = old.as_ref().and_then(|old| old.affiliations.of(affiliate));
             if let Affiliate::User(jid) = affiliate
@@ -466,12 +470,7 @@ impl Rooms {
         }
     }
 
-    fn define_each(
-        &mut self,
-        cx: &Context,
-        definitions: Vec<Definition>,
-        reads: &ReadSet,
-    ) -> Output {
+    fn define_each(&mut self, cx: &Context, definitions: Vec<Definition>, state: &State) -> Output {
         let mut all = Output::default();
         let mut define = |definition: Definition| {
             if cx.rules().limits_invitation_volume()
@@ -480,7 +479,7 @@ impl Rooms {
             {
                 return Some(Refusal::TooMany(Exceeded::Invitations));
             }
-            let defined = self.define(cx, definition, reads);
+            let defined = self.define(cx, definition, state);
             defined.map(|output| all.append(output)).err()
         };
         let each = definitions.into_iter().map(&mut define).collect();
@@ -492,7 +491,7 @@ impl Rooms {
         if self.retired.len() + addresses.len() > RETIRED_MAX {
             return Err(Refusal::TooMany(Exceeded::RetiredRooms));
         }
-        let is_free = |address: &Address| self.get(&address.service, &address.room).is_none();
+        let is_free = |address: &Address| self.at(address).is_none();
         let free: Vec<Address> = addresses.into_iter().filter(is_free).collect();
         self.retired.extend(free);
         Ok(Output::default())
@@ -511,15 +510,15 @@ impl Rooms {
     fn destroy(
         &mut self,
         cx: &Context,
-        reads: &ReadSet,
+        state: &State,
         address: Address,
         retire: bool,
         by: Option<&BareJid>,
         cause: Cause,
     ) -> Result<Output, Refusal> {
         match by {
-            Some(by) => drop(self.find_as_owner(reads, &address, by)?),
-            None => drop(self.find(reads, &address)?),
+            Some(by) => drop(self.find_as_owner(state, &address, by)?),
+            None => drop(self.find(state, &address)?),
         }
         if retire && self.retired.len() >= RETIRED_MAX {
             return Err(Refusal::TooMany(Exceeded::RetiredRooms));
@@ -541,7 +540,7 @@ impl Rooms {
             Affiliate::Group(_) => Output::default(),
         };
         let rooms = slice.take(self.by_affiliate.get(from).cloned(), |address| {
-            let room = self.get(&address.service, &address.room);
+            let room = self.at(address);
             room.map_or(0, |room| room.occupant_count() / 10)
         });
         let mut orphaned = Vec::new();

@@ -7,13 +7,13 @@ use hearth_base::jid::{BareJid, Jid, Resource};
 use serde::{Deserialize, Serialize};
 
 use super::event::{Cause, LeaveReason, RoomEvent};
-use super::occupants::affiliation_of;
+use super::occupants::affiliation;
 use super::room::{Address, Occupant, Room, check_affiliations};
 use super::settings::{Role, Settings};
 use super::{Rooms, invite};
 use crate::affiliations::{Affiliate, Affiliation};
 use crate::diff::difference;
-use crate::{Context, Output, ReadSet, Refusal};
+use crate::{Context, Output, Refusal, State};
 
 /// One change that an occupant requests.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,15 +46,15 @@ impl Rooms {
     pub(super) fn moderate(
         &mut self,
         cx: &Context,
-        reads: &ReadSet,
+        state: &State,
         address: &Address,
         (by, serial): (&Jid, u64),
         changes: Vec<Change>,
     ) -> Result<Output, Refusal> {
-        let mut room = self.find(reads, address)?;
+        let mut room = self.find(state, address)?;
         room.affiliations.follow_rules(cx);
         let actor = room.occupant(serial).cloned();
-        let own = affiliation_of(&room, &by.bare, reads);
+        let own = affiliation(state, &room, &by.bare);
         let owners = room.affiliations.owners();
         let (mut affiliates, mut events) = (Vec::new(), Vec::new());
         let mut invited = Vec::new();
@@ -97,7 +97,7 @@ impl Rooms {
             }
         }
         check_affiliations(&room, owners)?;
-        let mut output = invite_new_members(cx, address, &room, reads, &invited)?;
+        let mut output = invite_new_members(cx, address, &room, state, &invited)?;
         self.commit(address, room, affiliates, events, &cause, &mut output);
         Ok(output)
     }
@@ -106,14 +106,14 @@ impl Rooms {
     pub(super) fn configure(
         &mut self,
         cx: &Context,
-        reads: &ReadSet,
+        state: &State,
         address: &Address,
         by: Option<&BareJid>,
         settings: Settings,
     ) -> Result<Output, Refusal> {
         let mut room = match by {
-            Some(by) => self.find_as_owner(reads, address, by)?,
-            None => self.find(reads, address)?,
+            Some(by) => self.find_as_owner(state, address, by)?,
+            None => self.find(state, address)?,
         };
         let changes = difference(
             cx.rules(),
@@ -142,12 +142,12 @@ impl Rooms {
     pub(super) fn set_roles(
         &mut self,
         cx: &Context,
-        reads: &ReadSet,
+        state: &State,
         address: &Address,
         nicks: &[Resource],
         (role, reason): (Option<Role>, Option<Box<str>>),
     ) -> Result<Output, Refusal> {
-        let mut room = self.find(reads, address)?;
+        let mut room = self.find(state, address)?;
         let mut events = Vec::new();
         for nick in nicks {
             let named: Vec<_> = room.with_nick(nick).cloned().collect();
@@ -172,12 +172,12 @@ impl Rooms {
     /// Returns a copy of the room if this user owns it.
     pub(super) fn find_as_owner(
         &self,
-        reads: &ReadSet,
+        state: &State,
         address: &Address,
         by: &BareJid,
     ) -> Result<Room, Refusal> {
-        let room = self.find(reads, address)?;
-        match affiliation_of(&room, by, reads) {
+        let room = self.find(state, address)?;
+        match affiliation(state, &room, by) {
             Some(Affiliation::Owner) => Ok(room),
             _ => Err(Refusal::NotPrivileged),
         }
@@ -189,7 +189,7 @@ fn invite_new_members(
     cx: &Context,
     address: &Address,
     room: &Room,
-    reads: &ReadSet,
+    state: &State,
     new: &[Affiliate],
 ) -> Result<Output, Refusal> {
     let mut output = Output::default();
@@ -201,7 +201,7 @@ fn invite_new_members(
                 cx,
                 address,
                 room,
-                reads,
+                state,
                 affiliation,
                 [affiliate],
             )?);

@@ -15,7 +15,7 @@ use super::{ROOMS_MAX, Rooms, is_remote_sender};
 use crate::affiliations::{Affiliate, Affiliation};
 use crate::communication_rules::Target;
 use crate::sessions::{EndReason, Session};
-use crate::{Context, Exceeded, Output, ReadSet, Refusal};
+use crate::{Context, Exceeded, Output, Refusal, State};
 
 /// The maximum number of sessions in a room, regardless of its settings.
 pub(crate) const OCCUPANTS_MAX: usize = 10_000;
@@ -137,11 +137,11 @@ impl Rooms {
     pub(super) fn enter(
         &mut self,
         cx: &Context,
-        reads: &ReadSet,
+        state: &State,
         address: &Address,
         mut request: JoinRequest,
     ) -> Result<Output, Refusal> {
-        let session = reads.session(&request.session);
+        let session = state.sessions.get(&request.session);
         let endpoint = match session.filter(|session| session.serial == request.serial) {
             Some(session) => (session.node, session.stream),
             None if is_remote_sender(cx, &request.session, request.serial) => {
@@ -160,21 +160,20 @@ impl Rooms {
             return Err(Refusal::NotAnOccupant);
         }
         if cx.rules().removes_denied_occupants() {
-            reads.check_communication(cx, &request.session.bare, Target::Room(&address.jid()))?;
+            state.check_communication(cx, &request.session.bare, Target::Room(&address.jid()))?;
         }
         let (create, history) = (request.create.take(), request.history);
         let is_update = request.is_update;
         let wanted = request.nick.clone();
         let mut created = Vec::new();
-        let mut room = match (self.find(reads, address), create) {
+        let mut room = match (self.find(state, address), create) {
             (Err(Refusal::RoomNotFound(_)), Some(settings)) => {
                 created.push(Affiliate::User(request.session.bare.clone()));
                 self.create(cx, address, *settings, &created[0])?
             }
             (found, _) => found?,
         };
-        let groups = reads.groups_of(&request.session.bare).iter();
-        let groups = groups.map(|(name, _)| Arc::clone(name)).collect();
+        let groups = state.groups.of(&request.session.bare).cloned().collect();
         let before = room.occupants.get(&request.serial).cloned();
         let occupant = Arc::new(self.admit(cx, &room, endpoint, request, groups)?);
         self.check_lost(address, &occupant)?;
@@ -207,7 +206,7 @@ impl Rooms {
     }
 
     fn is_inside(&self, address: &Address, serial: u64) -> bool {
-        let room = self.get(&address.service, &address.room);
+        let room = self.at(address);
         room.is_some_and(|room| room.occupant(serial).is_some())
     }
 
@@ -290,12 +289,12 @@ impl Rooms {
     pub(super) fn leave(
         &mut self,
         cx: &Context,
-        reads: &ReadSet,
+        state: &State,
         address: &Address,
         leaving: (u64, Arc<str>),
         reason: LeaveReason,
     ) -> Result<Output, Refusal> {
-        let room = self.find(reads, address)?;
+        let room = self.find(state, address)?;
         self.remove_occupant(cx, address, room, leaving, reason)
     }
 
@@ -442,9 +441,7 @@ pub(super) fn push_history(
     }
 }
 
-/// A user's effective affiliation, including those of their groups.
-pub(crate) fn affiliation_of(room: &Room, user: &BareJid, reads: &ReadSet) -> Option<Affiliation> {
-    let groups = reads.groups_of(user).iter();
-    let groups: Vec<Arc<str>> = groups.map(|(name, _)| Arc::clone(name)).collect();
-    room.affiliations.effective(user, &groups)
+/// A user's effective affiliation with a room, direct or through a group.
+pub fn affiliation(state: &State, room: &Room, user: &BareJid) -> Option<Affiliation> {
+    room.affiliations.effective(user, state.groups.of(user))
 }

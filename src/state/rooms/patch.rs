@@ -12,7 +12,7 @@ use super::settings::SettingsPatch;
 use super::{Rooms, invite};
 use crate::affiliations::{Affiliate, Affiliation};
 use crate::diff::difference;
-use crate::{Context, Lookup, Output, ReadSet, Refusal};
+use crate::{Context, Output, Refusal, State};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Patch {
@@ -27,18 +27,6 @@ pub struct Patch {
 }
 
 impl Patch {
-    pub(super) fn lookups(&self) -> Vec<Lookup> {
-        let groups = self
-            .affiliations
-            .iter()
-            .filter_map(|(affiliate, _)| match affiliate {
-                Affiliate::Group(name) => Some(Lookup::Group(name.clone())),
-                Affiliate::User(_) => None,
-            });
-        let service = Lookup::HasService(self.address.service.clone());
-        groups.chain([service]).collect()
-    }
-
     /// Whether it has anything besides affiliations.
     pub fn configures(&self) -> bool {
         self.subject.is_some() || self.settings != SettingsPatch::default()
@@ -49,12 +37,12 @@ impl Rooms {
     pub(super) fn patch(
         &mut self,
         cx: &Context,
-        reads: &ReadSet,
+        state: &State,
         patch: Patch,
     ) -> Result<Output, Refusal> {
         let address = &patch.address;
-        let mut room = self.find(reads, address)?;
-        let changed = self.patch_affiliations(cx, reads, &mut room, &patch)?;
+        let mut room = self.find(state, address)?;
+        let changed = self.patch_affiliations(cx, state, &mut room, &patch)?;
 
         let settings = patch.settings.applied_to(&room.settings);
         let mut output = Output {
@@ -77,7 +65,7 @@ impl Rooms {
                     cx,
                     address,
                     &room,
-                    reads,
+                    state,
                     affiliation,
                     invited,
                 )?);
@@ -104,7 +92,7 @@ impl Rooms {
     fn patch_affiliations(
         &self,
         cx: &Context,
-        reads: &ReadSet,
+        state: &State,
         room: &mut Room,
         patch: &Patch,
     ) -> Result<Vec<Affiliate>, Refusal> {
@@ -119,7 +107,7 @@ impl Rooms {
                 && (new.is_some() || !is_listed)
             {
                 UserOrGroup::Group(name.clone()).affiliate(
-                    reads,
+                    state,
                     new.unwrap_or(Affiliation::Outcast),
                     self,
                 )?;

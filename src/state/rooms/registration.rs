@@ -12,11 +12,11 @@ use serde::{Deserialize, Serialize};
 use super::Rooms;
 use super::event::Cause;
 use super::invite::offer;
-use super::occupants::affiliation_of;
+use super::occupants::affiliation;
 use super::room::{Address, Room, check_affiliations};
 use crate::affiliations::{Affiliate, Affiliation};
 use crate::messages::{Handling, Message};
-use crate::{Context, Exceeded, Output, ReadSet, Refusal};
+use crate::{Context, Exceeded, Output, Refusal, State};
 
 /// The maximum number of admins that are asked to approve a registration.
 const MAX_APPROVERS: usize = 100;
@@ -38,7 +38,7 @@ impl Rooms {
     pub(super) fn register(
         &mut self,
         cx: &Context,
-        reads: &ReadSet,
+        state: &State,
         registration: Registration,
     ) -> Result<Output, Refusal> {
         let Registration {
@@ -47,8 +47,8 @@ impl Rooms {
             nick,
             approval_request,
         } = registration;
-        let mut room = self.find(reads, &address)?;
-        let affiliation = affiliation_of(&room, &user, reads);
+        let mut room = self.find(state, &address)?;
+        let affiliation = affiliation(state, &room, &user);
         let is_allowed = room.settings.registration_enabled && !room.is_locked;
         if !is_allowed || affiliation == Some(Affiliation::Outcast) {
             return Err(Refusal::NotAllowed);

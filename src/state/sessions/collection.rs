@@ -12,10 +12,7 @@ use super::{Activity, Announcement, Command, EndReason, LastSeen, Session, Sessi
 use crate::blocks::Filter;
 use crate::changes::{ItemChange, Kind, diff_maps, item_changes};
 use crate::encoding::{self, DecodeError};
-use crate::{
-    Collection, Context, Effect, Event, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
-    Reply,
-};
+use crate::{Collection, Context, Effect, Event, Output, Records, Refusal, Reply, State};
 
 #[derive(Serialize, Deserialize)]
 enum Record {
@@ -29,34 +26,13 @@ enum Record {
 impl Collection for Sessions {
     type Command = Command;
 
-    fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
-        match command {
-            Command::Open(new) => new.lookups(cx),
-            Command::OpenGuest(new) => new.session.lookups(cx),
-            Command::Move(to) => vec![Lookup::IsUp(to.node, to.incarnation)],
-            Command::ImportLastSeen(others) => {
-                let user = |one: &LastSeen| Lookup::User(one.user.clone());
-                others.iter().map(user).collect()
-            }
-            _ => Vec::new(),
-        }
-    }
-
-    fn lookup(&self, lookup: &Lookup) -> LookupResult {
-        match lookup {
-            Lookup::Session(jid) => LookupResult::Session(self.get(jid).cloned()),
-            Lookup::SessionsOf(user) => LookupResult::Sessions(self.of(user).cloned().collect()),
-            _ => LookupResult::Unknown,
-        }
-    }
-
     fn execute(
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
-        let output = self.dispatch(cx, command, reads)?;
+        let output = self.dispatch(cx, command, state)?;
         self.record_logouts(cx, &output);
         Ok(output)
     }
@@ -123,11 +99,11 @@ impl Sessions {
         &mut self,
         cx: &Context,
         command: Command,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         match command {
-            Command::Open(new) => self.open(cx, new, reads),
-            Command::OpenGuest(new) => self.open_guest(cx, *new, reads),
+            Command::Open(new) => self.open(cx, new, state),
+            Command::OpenGuest(new) => self.open_guest(cx, *new, state),
             Command::Presence {
                 jid,
                 serial,
@@ -180,13 +156,13 @@ impl Sessions {
                 Ok(self.broadcast(Some(subject), text))
             }
             Command::RecordAcks(received) => Ok(self.received(received)),
-            Command::Move(to) => self.relocate(cx, &to, reads),
+            Command::Move(to) => self.relocate(cx, &to, state),
             Command::CloseUnreachable(SessionRef { jid, serial }) => {
                 let lost = Arc::clone(self.current(&jid, serial)?);
                 Ok(self.end(vec![lost], EndReason::NodeGone))
             }
             Command::ImportLastSeen(others) => {
-                self.import_last_seen(others, reads);
+                self.import_last_seen(others, state);
                 Ok(Output::default())
             }
         }

@@ -6,7 +6,7 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::{NewSession, Session, Sessions};
-use crate::{Context, Exceeded, Output, ReadSet, Refusal};
+use crate::{Context, Exceeded, Output, Refusal, State};
 
 /// An anonymous session, with the limits that the properties had when it was proposed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -57,7 +57,7 @@ impl Sessions {
         &mut self,
         cx: &Context,
         new: NewGuest,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         let neighbours = self.guests.by_network.get(&network(new.session.address));
         if neighbours.copied().unwrap_or(0) >= new.max_per_address {
@@ -66,6 +66,6 @@ impl Sessions {
         if self.guests.total >= new.max_total {
             return Err(Refusal::TooMany(Exceeded::Guests));
         }
-        self.open(cx, new.session, reads)
+        self.open(cx, new.session, state)
     }
 }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::{Session, SessionRef, Sessions};
-use crate::{Context, Effect, Event, Output, ReadSet, Refusal};
+use crate::{Context, Effect, Event, Output, Refusal, State};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Move {
@@ -29,14 +29,14 @@ impl Sessions {
         &mut self,
         cx: &Context,
         to: &Move,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
         let SessionRef { jid, serial } = &to.session;
         let before = Arc::clone(self.current(jid, *serial)?);
         if before.incarnation != to.from || to.from == to.incarnation {
             return Err(Refusal::SessionNotFound(jid.to_string()));
         }
-        if !reads.is_up(to.node, to.incarnation) {
+        if !state.nodes.is_up(to.node, to.incarnation) {
             return Err(Refusal::NodeNotUp(to.node.to_string()));
         }
 

@@ -5,7 +5,7 @@ use hearth_base::jid::Localpart;
 use serde::{Deserialize, Serialize};
 
 use super::Sessions;
-use crate::{Context, Effect, Output, ReadSet};
+use crate::{Context, Effect, Output, State};
 
 /// When a user was last online, here or on another server.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,9 +53,9 @@ impl Sessions {
     }
 
     /// Imports last-seen times from another server. A later local time is kept.
-    pub(super) fn import_last_seen(&mut self, others: Vec<LastSeen>, reads: &ReadSet) {
+    pub(super) fn import_last_seen(&mut self, others: Vec<LastSeen>, state: &State) {
         for LastSeen { user, at } in others {
-            if reads.user(&user).is_some() && self.last_seen(&user).is_none_or(|own| own < at) {
+            if state.users.contains(&user) && self.last_seen(&user).is_none_or(|own| own < at) {
                 self.last_seen_at.insert(user, at);
             }
         }

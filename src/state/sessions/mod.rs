@@ -125,7 +125,7 @@ impl Sessions {
     }
 
     /// The session with this serial.
-    fn current(&self, jid: &Jid, serial: u64) -> Result<&Arc<Session>, Refusal> {
+    pub(crate) fn current(&self, jid: &Jid, serial: u64) -> Result<&Arc<Session>, Refusal> {
         let session = self.get(jid).filter(|session| session.serial == serial);
         session.ok_or_else(|| Refusal::SessionNotFound(jid.to_string()))
     }

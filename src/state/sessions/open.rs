@@ -12,7 +12,7 @@ use uuid::Uuid;
 use super::{Deliveries, EndReason, Presence, Session, Sessions};
 use crate::devices::DeviceLogin;
 use crate::users::User;
-use crate::{Context, Effect, Event, Lookup, Output, ReadSet, Refusal, Reply};
+use crate::{Context, Effect, Event, Output, Refusal, Reply, State};
 
 /// The hard limit on sessions per user, regardless of the limit in the command.
 pub(crate) const PER_USER_MAX: usize = 100;
@@ -56,49 +56,32 @@ pub struct NewSession {
 }
 
 impl NewSession {
-    pub(super) fn lookups(&self, cx: &Context) -> Vec<Lookup> {
-        let mut lookups = vec![Lookup::IsUp(self.node, self.incarnation)];
-        if let (false, Some(name)) = (self.anonymous, self.jid.bare.local_user(&cx.domain)) {
-            lookups.extend([Lookup::User(name.clone()), Lookup::IsLocked(name)]);
-        }
-        lookups.extend(self.token_lookup(cx));
-        lookups
-    }
-
-    /// The lookup that validates the token that the client presented instead of a password.
-    fn token_lookup(&self, cx: &Context) -> Option<Lookup> {
-        let name = self.jid.bare.local_user(&cx.domain)?;
-        if let Some(id) = self.login_token {
-            return Some(Lookup::LoginToken(name, id));
-        }
-        let login = self.device.as_ref()?;
-        let presented = login.presented.clone()?;
-        Some(Lookup::IsTokenValid(name, login.id, presented))
-    }
-
     /// Checks that the user may log in, and returns the username.
-    fn authorized_user(&self, cx: &Context, reads: &ReadSet) -> Result<Localpart, Refusal> {
+    fn authorized_user(&self, cx: &Context, state: &State) -> Result<Localpart, Refusal> {
         let name = self.jid.bare.local_user(&cx.domain);
         let Some(name) = name.filter(|_| self.jid.resource.is_some()) else {
             return Err(Refusal::NotASession(self.jid.to_string()));
         };
-        if !reads.is_up(self.node, self.incarnation) {
+        if !state.nodes.is_up(self.node, self.incarnation) {
             return Err(Refusal::NodeNotUp(self.node.to_string()));
         }
 
         let is_authenticated =
             |user: &Arc<User>| self.account_created.is_none_or(|at| at == user.created);
-        if !self.anonymous && !reads.user(&name).is_some_and(is_authenticated) {
+        if !self.anonymous && !state.users.get(&name).is_some_and(is_authenticated) {
             return Err(Refusal::UserNotFound(name.to_string()));
         }
-        if !self.anonymous && reads.is_locked(&name) {
+        if !self.anonymous && state.lockouts.contains(&name) {
             return Err(Refusal::UserLocked(name.to_string()));
         }
 
         // The token may have been revoked since the client authenticated with it.
         let is_token_valid = match self.login_token {
-            Some(id) => reads.login_token(&name, id).is_some(),
-            None => self.token_lookup(cx).is_none_or(|lookup| reads.is(&lookup)),
+            Some(id) => state.login_tokens.issuing_keys(&name, id).is_some(),
+            None => self.device.as_ref().is_none_or(|login| {
+                let presented = login.presented.as_ref();
+                presented.is_none_or(|token| state.devices.is_token_valid(&name, login.id, token))
+            }),
         };
         if !is_token_valid {
             return Err(Refusal::TokenEnded);
@@ -107,8 +90,10 @@ impl NewSession {
     }
 
     /// The index of the log entry becomes the serial number of the session.
-    fn into_session(self, cx: &Context, name: &Localpart, reads: &ReadSet) -> Session {
-        let issuing_keys = self.login_token.and_then(|id| reads.login_token(name, id));
+    fn into_session(self, cx: &Context, name: &Localpart, state: &State) -> Session {
+        let issuing_keys = self
+            .login_token
+            .and_then(|id| state.login_tokens.issuing_keys(name, id));
         Session {
             jid: self.jid,
             serial: cx.index,
@@ -127,7 +112,7 @@ impl NewSession {
             deliveries: Deliveries::default(),
             privacy_list: None,
             login_token: self.login_token,
-            issuing_keys: issuing_keys.cloned().unwrap_or_default(),
+            issuing_keys: issuing_keys.unwrap_or_default(),
         }
     }
 }
@@ -161,9 +146,9 @@ impl Sessions {
         &mut self,
         cx: &Context,
         mut new: NewSession,
-        reads: &ReadSet,
+        state: &State,
     ) -> Result<Output, Refusal> {
-        let name = new.authorized_user(cx, reads)?;
+        let name = new.authorized_user(cx, state)?;
         let exists = self.get(&new.jid).is_some();
         if exists && !new.replace {
             return Err(Refusal::SessionExists(new.jid.to_string()));
@@ -190,7 +175,7 @@ impl Sessions {
         output.append(self.end(old, reason));
 
         let device = new.device.take();
-        let session = Arc::new(new.into_session(cx, &name, reads));
+        let session = Arc::new(new.into_session(cx, &name, state));
         self.put(Arc::clone(&session));
         if !session.anonymous {
             self.record_login(cx, &name);

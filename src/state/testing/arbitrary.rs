@@ -39,7 +39,7 @@ pub(crate) fn audited(command: Command, id: u128) -> Proposal {
     with_id(command, id, true)
 }
 
-pub(crate) fn audit_entry(summary: String) -> NewEntry {
+pub fn audit_entry(summary: String) -> NewEntry {
     NewEntry {
         username: "root".into(),
         node: "n1".into(),
@@ -493,7 +493,7 @@ fn job() -> impl Strategy<Value = jobs::Command> {
     });
     let line = (user, 1..4_u64).prop_map(|(command, number)| jobs::Line {
         number,
-        requests: Ok(vec![jobs::Request {
+        requests: Ok(vec![crate::Part {
             command: Command::Users(command),
             audit: None,
             precondition: None,

@@ -14,6 +14,7 @@ mod preconditions;
 mod reach;
 mod refusals;
 mod service_admins;
+mod wrapping;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::NEWEST;
@@ -22,8 +23,8 @@ use proptest::prelude::*;
 use uuid::Uuid;
 
 use super::{
-    CollectionId, Context, LogEntry, Output, Proposal, Refusal, Report, RequestId, State, Step,
-    components, encoding, federation, jobs, requests, users,
+    CollectionId, Context, LogEntry, Output, Proposal, Refusal, RequestId, State, Step, components,
+    encoding, federation, jobs, requests, users,
 };
 use crate::testing::{World, arbitrary, empty, name};
 
@@ -160,12 +161,12 @@ proptest! {
     fn only_followers_react_to_an_effect(proposals in arbitrary::proposals(60), effect in arbitrary::effect()) {
         let _limits = crate::limit::reduce();
         let mut state = applied(&proposals);
-        let cx = Context { id_offset: 0, index: 1000, at: Timestamp(0), domain: Domain::parse("example.org").unwrap(), format: NEWEST };
+        let cx = Context::new(1000, Timestamp(0), Domain::parse("example.org").unwrap(), NEWEST);
         let others = CollectionId::ALL.iter().filter(|collection| !effect.followers().contains(collection));
         for collection in others {
             let before = records(&state);
-            let report = state.perform(&cx, Step::follow(*collection, effect.clone()));
-            prop_assert!(matches!(report, Report::Output(Ok(output)) if output == Output::default()), "{collection:?}");
+            let result = state.perform(&cx, Step::follow(*collection, effect.clone()));
+            prop_assert_eq!(result, Ok(Output::default()), "{:?}", collection);
             prop_assert_eq!(before, records(&state), "{:?}", collection);
         }
     }

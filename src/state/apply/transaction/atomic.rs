@@ -8,14 +8,11 @@ use std::collections::BTreeSet;
 
 use hearth_base::jid::BareJid;
 
-use super::{Transaction, required_lookups};
+use super::Transaction;
 use crate::atomic::{self, AdminAccess, Change};
 use crate::audit::NewEntry;
-use crate::jobs::Request;
-use crate::{
-    Applied, CollectionId, Command, Credential, Effect, Lookup, ReadSet, Refusal, Reply, State,
-    Step,
-};
+use crate::quotas::QuotaLimits;
+use crate::{Applied, CollectionId, Command, Effect, Part, Refusal, Reply, State, Step};
 
 impl Transaction {
     /// Whether the entry is an atomic change, which needs [`Self::apply_change`] before any step.
@@ -33,7 +30,7 @@ impl Transaction {
             return BTreeSet::new();
         };
 
-        self.lookups.clear();
+        self.cx.quotas = QuotaLimits::default();
         let own_audit_entry = self.appends.audit.take();
         let mut run = Run {
             state: state.clone(),
@@ -44,7 +41,7 @@ impl Transaction {
         if let Err(refusal) = run.apply(change, state) {
             self.applied = Applied::from(Ok(Reply::Done));
             self.appends.discard();
-            self.occupant_check = None;
+            self.affected_occupants = None;
             self.set_outcome(Err(refusal));
             return BTreeSet::new();
         }
@@ -70,7 +67,7 @@ struct Run<'t> {
 
 impl Run<'_> {
     fn apply(&mut self, change: Change, before: &State) -> Result<(), Refusal> {
-        let whole = Request {
+        let whole = Part {
             command: Change::default().into(),
             audit: None,
             precondition: self.transaction.precondition.take(),
@@ -83,12 +80,12 @@ impl Run<'_> {
 
         self.state.rooms.defer_occupants();
 
-        for (position, request) in (0..).zip(change.requests) {
+        for (position, part) in (0..).zip(change.requests) {
             // The previous command's entry is written here, so that the last one includes the notes of the reconciliation.
             self.append();
 
-            let allowed = self.check_allowed(&request, before);
-            self.execute(request.command, request.audit, allowed)
+            let allowed = self.check_allowed(&part, before);
+            self.execute(part.command, part.audit, allowed)
                 .map_err(|refusal| Refusal::InChange((position, Box::new(refusal))))?;
         }
 
@@ -106,20 +103,10 @@ impl Run<'_> {
         precondition
     }
 
-    fn check_allowed(&mut self, request: &Request, before: &State) -> Result<(), Refusal> {
-        let transaction = &mut *self.transaction;
-        let precondition = request.precondition.as_deref();
-
-        let mut lookups = required_lookups(
-            &request.command,
-            &transaction.authority,
-            precondition,
-            &transaction.cx,
-        );
-        lookups.extend_from_slice(Credential::lookups(&transaction.authority));
-        let reads = transaction.read(before, lookups);
-
-        transaction.check_allowed(&request.command, precondition, &reads)
+    fn check_allowed(&self, part: &Part, before: &State) -> Result<(), Refusal> {
+        let precondition = part.precondition.as_deref();
+        self.transaction
+            .check_allowed(&part.command, precondition, before)
     }
 
     fn execute(
@@ -134,16 +121,9 @@ impl Run<'_> {
             return Err(Refusal::NotAtomic);
         }
 
-        let lookups = command.lookups(&self.transaction.cx);
-        let reads = self.transaction.read(&self.state, lookups);
-        let step = match allowed {
-            Ok(()) => Step::execute(command, reads),
-            Err(refusal) => Step::refuse(command, reads, refusal),
-        };
-
         self.transaction.appends.audit = audit;
         self.transaction.defers_reconciliation = true;
-        self.perform(step);
+        self.perform(Step::execute(command, allowed));
         self.finish_steps();
         self.transaction.defers_reconciliation = false;
 
@@ -187,30 +167,14 @@ impl Run<'_> {
     }
 
     fn finish_steps(&mut self) {
-        while let Some(step) = self.transaction.next_step() {
+        while let Some(step) = self.transaction.next_step(&self.state) {
             self.perform(step);
         }
     }
 
     fn perform(&mut self, step: Step) {
-        self.changed.extend(step.changes());
-        let report = self.state.perform(&self.transaction.cx, step);
-        self.transaction.record(report);
-    }
-}
-
-impl Transaction {
-    /// Resolves lookups, with their follow-ups, in one state.
-    fn read(&mut self, state: &State, lookups: Vec<Lookup>) -> ReadSet {
-        self.lookups = lookups;
-        self.lookups.sort_unstable();
-        self.lookups.dedup();
-
-        while let Some(step) = self.resolve_lookups() {
-            if let Ok(report) = state.resolve(&self.cx, step) {
-                self.record(report);
-            }
-        }
-        std::mem::take(&mut self.read_set)
+        self.changed.insert(step.collection());
+        let result = self.state.perform(&self.transaction.cx, step);
+        self.transaction.record(result);
     }
 }

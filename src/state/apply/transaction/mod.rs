@@ -1,19 +1,18 @@
 //! Applies one log entry, in this order:
 //!
 //! 1. A retry gets the remembered outcome, and the remaining steps are skipped.
-//! 2. The command's lookups are resolved by other collections.
-//! 3. The caller's permissions and the precondition are checked.
-//! 4. The command is executed.
-//! 5. Other collections react to its effects, [`occupants`] who are denied their rooms leave, and the messages that
+//! 2. The caller's permissions and the precondition are checked.
+//! 3. The command is executed.
+//! 4. Other collections react to its effects, [`occupants`] who are denied their rooms leave, and the messages that
 //!    collections offer are delivered.
-//! 6. The audit entry's subjects are looked up. The audit log and the change feed get their entries, and the outcome is
+//! 5. The audit entry's subjects are identified. The audit log and the change feed get their entries, and the outcome is
 //!    remembered.
 //!
-//! For an entry that executes lines of a job, 2 to 6 are repeated for each line. Before format 3,
+//! For an entry that executes lines of a job, 2 to 5 are repeated for each line. Before format 3,
 //! the feed gets one merged entry for all lines. They are also repeated for each command of an [`atomic`] change.
 //!
-//! A [`Transaction`] yields one [`Step`] at a time and takes its result. The owner of the
-//! collections executes the steps: [`crate::State`] directly, the actors through messages. It ends
+//! A [`Transaction`] reads the state, yields one [`Step`] at a time and takes its result. The owner of the
+//! collections performs the steps: [`State`] directly, or the actor of each step's collection. It ends
 //! as an [`Executed`], which holds the last appends to the audit log and the feed.
 
 mod atomic;
@@ -24,20 +23,20 @@ use std::sync::Arc;
 
 use hearth_base::formats;
 
-use self::occupants::PendingCheck;
 use super::appends::Appends;
 use super::offers::Offers;
 use super::{ldap_ownership, quotes};
-use crate::Task;
 use crate::audit::{Audit, Subject};
 use crate::changes::Changes;
+use crate::communication_rules::AffectedOccupants;
 use crate::jobs::Batch;
+use crate::quotas::QuotaLimits;
 use crate::requests::Requests;
 use crate::util::vec;
 use crate::{
-    Authority, CollectionId, Command, Context, Credential, Effect, Event, LogEntry, Lookup,
-    Outcome, Output, Precondition, Proposal, ReadSet, Refusal, Reply, Report, RequestId, Step,
-    Table, TablePut, cleanups,
+    Authority, CollectionId, Command, Context, Credential, Effect, Event, LogEntry, Outcome,
+    Output, Precondition, Proposal, Refusal, Reply, RequestId, State, Step, Table, TablePut, Task,
+    cleanups,
 };
 
 /// An entry starts no further line of a job once it has produced this many events, effects and
@@ -115,8 +114,6 @@ pub struct Transaction {
     pub cx: Context,
     id: Option<RequestId>,
     fingerprint: Option<[u8; 16]>,
-    lookups: Vec<Lookup>,
-    read_set: ReadSet,
     command: Option<Command>,
     precondition: Option<Box<Precondition>>,
     authority: Authority,
@@ -132,30 +129,13 @@ pub struct Transaction {
     /// Whether a deleted account has data left, which the next line of a job must not see.
     has_pending_cleanup: bool,
     /// Within an atomic change, [`Effect::AdminsChanged`] is only noted in `has_admin_changes`, and the
-    /// `occupant_check` waits.
+    /// check of the `affected_occupants` waits.
     defers_reconciliation: bool,
     has_admin_changes: bool,
     /// The rules before and after, if the entry raises the format.
     raise: Option<(crate::FormatRules, crate::FormatRules)>,
-    occupant_check: Option<PendingCheck>,
+    affected_occupants: Option<AffectedOccupants>,
     applied: Applied,
-}
-
-/// All lookups that a command needs, deduplicated.
-fn required_lookups(
-    command: &Command,
-    authority: &Authority,
-    precondition: Option<&Precondition>,
-    cx: &Context,
-) -> Vec<Lookup> {
-    let mut lookups = command.lookups(cx);
-    lookups.extend(authority.lookups(command, cx));
-    lookups.extend(ldap_ownership::lookups(command));
-    lookups.extend(cleanups::lookup(command));
-    lookups.extend(precondition.into_iter().flat_map(Precondition::lookups));
-    lookups.sort_unstable();
-    lookups.dedup();
-    lookups
 }
 
 impl Transaction {
@@ -178,27 +158,15 @@ impl Transaction {
             credential,
         } = entry.proposal;
         let cx = Context {
-            index,
-            at,
-            domain,
-            format,
             id_offset: requests.id_offset,
+            quotas,
+            ..Context::new(index, at, domain, format)
         };
-
-        let mut lookups = Vec::new();
-        if is_new {
-            lookups = required_lookups(&command, &authority, precondition.as_deref(), &cx);
-            if credential.is_some() {
-                lookups.extend_from_slice(Credential::lookups(&authority));
-            }
-        }
 
         Self {
             cx,
             id: id.filter(|_| is_new),
             fingerprint,
-            lookups,
-            read_set: ReadSet::from(quotas),
             command: is_new.then_some(command),
             precondition,
             authority,
@@ -213,7 +181,7 @@ impl Transaction {
             defers_reconciliation: false,
             has_admin_changes: false,
             raise: None,
-            occupant_check: None,
+            affected_occupants: None,
             applied: earlier_outcome.unwrap_or(Ok(Reply::Done)).into(),
         }
     }
@@ -223,17 +191,19 @@ impl Transaction {
         self.id
     }
 
-    /// The next step, until there is none.
-    pub fn next_step(&mut self) -> Option<Step> {
+    /// The next step, until there is none. `state` must have the changes of all earlier steps.
+    pub fn next_step(&mut self, state: &State) -> Option<Step> {
         loop {
             let step = self
-                .resolve_lookups()
-                .or_else(|| self.execute())
+                .execute(state)
                 .or_else(|| self.follow())
-                .or_else(|| self.check_occupants())
+                .or_else(|| self.check_occupants(state))
                 .or_else(|| self.deliver_offers())
-                .or_else(|| self.identify_subjects())
-                .or_else(|| self.append_before_line());
+                .or_else(|| {
+                    self.report_undelivered();
+                    self.appends.identify_subjects(state);
+                    self.append_before_line()
+                });
             if step.is_some() || !self.begin_line() {
                 return step;
             }
@@ -248,7 +218,7 @@ impl Transaction {
         };
 
         let outcome = std::mem::replace(&mut self.applied.outcome, Ok(Reply::Done));
-        let Some(request) = batch.next(&outcome, self.has_room_for_line()) else {
+        let Some(part) = batch.next(&outcome, self.has_room_for_line()) else {
             let progress = Box::new(batch.into_progress(self.cx.format));
             let effect = Effect::JobProgressed(progress);
             self.effects.push_back((CollectionId::Jobs, effect));
@@ -257,16 +227,9 @@ impl Transaction {
 
         self.authority = batch.authority.clone();
         self.credential = None;
-        self.lookups = required_lookups(
-            &request.command,
-            &self.authority,
-            request.precondition.as_deref(),
-            &self.cx,
-        );
-        self.read_set = ReadSet::default();
-        self.command = Some(request.command);
-        self.precondition = request.precondition;
-        self.appends.audit = request.audit;
+        self.command = Some(part.command);
+        self.precondition = part.precondition;
+        self.appends.audit = part.audit;
         self.batch = Some(batch);
         true
     }
@@ -277,17 +240,8 @@ impl Transaction {
         !self.cx.rules().splits_job_batches() || (!is_full && !self.has_pending_cleanup)
     }
 
-    /// Takes the trailing lookups that one collection can resolve together.
-    fn resolve_lookups(&mut self) -> Option<Step> {
-        let collection = self.lookups.last()?.collection();
-        let others = |lookup: &Lookup| lookup.collection() != collection;
-        let first = self.lookups.iter().rposition(others).map_or(0, |at| at + 1);
-        Some(Step::lookup(collection, self.lookups.split_off(first)))
-    }
-
-    fn execute(&mut self) -> Option<Step> {
+    fn execute(&mut self, state: &State) -> Option<Step> {
         let command = self.command.take()?;
-        let mut read_set = std::mem::take(&mut self.read_set);
 
         // A new key or login token records who issued it.
         if matches!(command, Command::Keys(_) | Command::LoginTokens(_))
@@ -298,35 +252,30 @@ impl Transaction {
                 .audit
                 .as_ref()
                 .map_or("", |entry| &entry.username);
-            read_set.provenance = Some(self.authority.provenance(name, &read_set));
+            self.cx.provenance = Some(self.authority.provenance(name, state));
         }
 
-        let precondition = self.precondition.as_deref();
-        Some(
-            match self.check_allowed(&command, precondition, &read_set) {
-                Ok(()) => Step::execute(command, read_set),
-                Err(refusal) => Step::refuse(command, read_set, refusal),
-            },
-        )
+        let allowed = self.check_allowed(&command, self.precondition.as_deref(), state);
+        Some(Step::execute(command, allowed))
     }
 
     fn check_allowed(
         &self,
         command: &Command,
         precondition: Option<&Precondition>,
-        read_set: &ReadSet,
+        state: &State,
     ) -> Result<(), Refusal> {
-        self.authority.check(command, read_set, &self.cx)?;
+        self.authority.check(command, state, &self.cx)?;
         if let Some(credential) = self.credential {
-            credential.check(&self.authority, read_set, self.cx.at)?;
+            credential.check(&self.authority, state, self.cx.at)?;
         }
-        ldap_ownership::check(command, read_set)?;
-        cleanups::check(command, read_set)?;
+        ldap_ownership::check(command, state)?;
+        cleanups::check(command, state)?;
 
-        match precondition {
-            Some(precondition) if !precondition.holds(read_set) => Err(Refusal::PreconditionFailed),
-            _ => Ok(()),
+        if precondition.is_some_and(|one| !one.holds(state, self.cx.format)) {
+            return Err(Refusal::PreconditionFailed);
         }
+        Ok(())
     }
 
     /// Passes the oldest pending effect to a collection that reacts to it.
@@ -335,22 +284,10 @@ impl Transaction {
         Some(Step::follow(collection, effect))
     }
 
-    /// Delivers the offered messages in batches, each after its lookups.
+    /// Delivers the offered messages in batches.
     fn deliver_offers(&mut self) -> Option<Step> {
-        if let Some(batch) = self.offers.take_batch() {
-            return Some(Step::Messages(Task::Deliver(
-                batch,
-                std::mem::take(&mut self.read_set),
-            )));
-        }
-
-        self.lookups = self.offers.begin_batch(&self.cx);
-        if !self.lookups.is_empty() {
-            return self.resolve_lookups();
-        }
-
-        self.report_undelivered();
-        None
+        let batch = self.offers.take_batch()?;
+        Some(Step::Messages(Task::Deliver(batch)))
     }
 
     /// Notes in the audit entry how many offered messages were refused. A command without a reply of
@@ -370,14 +307,6 @@ impl Transaction {
         }
     }
 
-    /// Looks up the accounts and rooms that the audit entry is about.
-    fn identify_subjects(&mut self) -> Option<Step> {
-        self.lookups = self
-            .appends
-            .identify_subjects(&std::mem::take(&mut self.read_set));
-        self.resolve_lookups()
-    }
-
     /// The appends of a job are steps, because their size decides whether another line starts.
     fn append_before_line(&mut self) -> Option<Step> {
         self.batch.as_ref()?;
@@ -394,22 +323,14 @@ impl Transaction {
     }
 
     /// Records the result of the last step.
-    pub fn record(&mut self, report: Report) {
-        match report {
-            Report::LookupResults(results) => {
-                let follow_ups = results
-                    .iter()
-                    .flat_map(|(lookup, result)| lookup.follow_up(result));
-                let pending_before = self.lookups.len();
-                self.lookups.extend(follow_ups);
-                if self.lookups.len() > pending_before {
-                    self.lookups.sort_unstable();
-                    self.lookups.dedup();
-                }
-                self.read_set.add(results, self.lookups.len());
-            }
-            Report::Output(Ok(output)) => self.collect(output),
-            Report::Output(Err(refusal)) => {
+    pub fn record(&mut self, result: Result<Output, Refusal>) {
+        // Both are only for the command, which is the first step.
+        self.cx.quotas = QuotaLimits::default();
+        self.cx.provenance = None;
+
+        match result {
+            Ok(output) => self.collect(output),
+            Err(refusal) => {
                 self.set_outcome(Err(refusal));
                 self.appends.audit = None; // nothing has changed
             }

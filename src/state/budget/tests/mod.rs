@@ -341,7 +341,7 @@ fn a_job_continues_in_the_next_entry_when_its_lines_are_expensive() {
     let LargeState { mut world, .. } = LargeState::new();
     let line = |number| jobs::Line {
         number,
-        requests: Ok(vec![jobs::Request {
+        requests: Ok(vec![crate::Part {
             command: invite(None, invitees(ONLINE), "x".repeat(8000)),
             audit: None,
             precondition: None,

@@ -184,13 +184,7 @@ fn a_message_to_a_namesake_in_another_domain_does_not_reach_the_local_user() {
     assert_eq!((sent(&applied).len(), refused(&applied)), (0, 1));
 
     // Messages of rooms and the server are routed by effects.
-    let cx = Context {
-        id_offset: 0,
-        index: 9,
-        at: Timestamp(0),
-        domain: crate::testing::domain(),
-        format: 3,
-    };
+    let cx = Context::new(9, Timestamp(0), crate::testing::domain(), 3);
     for (to, routed) in [("bob@example.org", 1), ("bob@elsewhere.org", 0)] {
         let NewMessage {
             to,

@@ -15,7 +15,7 @@ use super::*;
 use crate::sessions::NewSession;
 use crate::testing::arbitrary::create;
 use crate::testing::{World, name as local};
-use crate::{Collection, Report, Step, blocks, groups, messages, services, sessions};
+use crate::{Collection, blocks, groups, messages, services, sessions};
 
 /// Each of these users has one open session.
 const USERS: [&str; 6] = ["ann", "bob", "cid", "dan", "eve", "fay"];
@@ -69,37 +69,24 @@ impl Fixture {
     }
 
     fn cx(&self) -> Context {
-        Context {
-            id_offset: 0,
-            index: self.at.unsigned_abs(),
-            at: Timestamp(self.at),
-            domain: Domain::parse("example.org").unwrap(),
-            format: formats::NEWEST,
-        }
-    }
-
-    fn facts(&mut self, command: &Command) -> ReadSet {
-        let (mut reads, cx) = (ReadSet::default(), self.cx());
-        let mut lookups = Rooms::lookups(&cx, command);
-        while let Some(lookup) = lookups.pop() {
-            let step = Step::lookup(lookup.collection(), vec![lookup]);
-            if let Report::LookupResults(results) = self.world.state.perform(&cx, step) {
-                for (lookup, result) in &results {
-                    lookups.extend(lookup.follow_up(result));
-                }
-                reads.add(results, 0);
-            }
-        }
-        reads
+        let domain = Domain::parse("example.org").unwrap();
+        Context::new(
+            self.at.unsigned_abs(),
+            Timestamp(self.at),
+            domain,
+            formats::NEWEST,
+        )
     }
 
     /// Executes a command of rooms alone, so that its effects can be seen.
     fn execute(&mut self, command: Command) -> Result<Output, Refusal> {
-        let reads = self.facts(&command);
         let before: Vec<_> = self.rooms().records().collect();
         self.at += 1;
         let cx = self.cx();
-        let output = self.world.state.rooms.execute(&cx, command, &reads);
+        let state = &mut self.world.state;
+        let mut rooms = std::mem::take(&mut state.rooms);
+        let output = rooms.execute(&cx, command, state);
+        state.rooms = rooms;
         let is_unchanged = || self.rooms().records().eq(before.iter().cloned());
         assert!(
             output.is_ok() || is_unchanged(),

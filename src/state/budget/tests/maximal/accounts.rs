@@ -170,7 +170,7 @@ fn group_builders() -> Vec<Builder> {
         |input| {
             let requests = input.list(|number| {
                 let (name, definition) = (format!("new{number}"), groups::Definition::default());
-                jobs::Request {
+                crate::Part {
                     command: groups::Command::Create { name, definition }.into(),
                     audit: Some(arbitrary::audit_entry("created a group".into())),
                     precondition: None,

@@ -107,7 +107,7 @@ fn upload(input: Input, id: u8) -> Command {
 fn add_lines(input: Input) -> Command {
     let line = |number| jobs::Line {
         number: number as u64 + 1,
-        requests: Ok(vec![jobs::Request {
+        requests: Ok(vec![crate::Part {
             command: set_property(Input {
                 text: input.text.div_ceil(input.count),
                 ..input

@@ -66,7 +66,7 @@ pub(super) fn job_runs(log: &mut Log) -> Option<()> {
     }))?;
 
     let chunk = |(number, username)| {
-        let request = jobs::Request {
+        let request = crate::Part {
             command: arbitrary::create(username),
             audit: None,
             precondition: None,
