@@ -89,13 +89,12 @@ impl QuotaManager {
 
     /// The context of an entry that would follow `state`, for checks before a proposal.
     pub(super) fn next_context(&self, state: &State) -> Context {
-        Context {
-            id_offset: 0,
-            index: state.index + 1,
-            at: Timestamp::now(),
-            domain: self.backend.domain().clone(),
-            format: state.nodes.format(),
-        }
+        Context::new(
+            state.index + 1,
+            Timestamp::now(),
+            self.backend.domain().clone(),
+            state.nodes.format(),
+        )
     }
 
     /// Checks the PEP items that a client writes through a legacy protocol: bookmarks in private

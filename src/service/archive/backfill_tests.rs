@@ -60,13 +60,12 @@ impl Server {
     fn send_live(&mut self, user: usize) {
         let at = LIVE + i64::try_from(self.sent.len()).unwrap();
         self.sent.push((user, user, at));
-        let cx = Context {
-            id_offset: 0,
-            index: 0,
-            at: Timestamp(at),
-            domain: message(0, 0, 0).from.bare.to_domain(),
-            format: hearth_base::formats::NEWEST,
-        };
+        let cx = Context::new(
+            0,
+            Timestamp(at),
+            message(0, 0, 0).from.bare.to_domain(),
+            hearth_base::formats::NEWEST,
+        );
         let routed = Effect::MessageRouted {
             user: name(USERS[user]),
             message: message(user, user, at).into(),

@@ -8,7 +8,7 @@ use hearth_base::formats;
 use hearth_base::jid::Domain;
 use hearth_state::messages::{Command, Erasure, Handling, Message, Messages};
 use hearth_state::testing::arbitrary::config;
-use hearth_state::{Collection, Context, Effect, IndexKey, ReadSet, TablePut};
+use hearth_state::{Collection, Context, Effect, IndexKey, State, TablePut};
 use hearth_store::{FindByIndexKey, Keyspace, Order, TableReader};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -83,13 +83,12 @@ fn jid(name: usize, client: usize) -> Jid {
 }
 
 fn cx(index: u64, at: i64) -> Context {
-    Context {
-        id_offset: 0,
+    Context::new(
         index,
-        at: Timestamp(at),
-        domain: Domain::parse("example.org").unwrap(),
-        format: formats::NEWEST,
-    }
+        Timestamp(at),
+        Domain::parse("example.org").unwrap(),
+        formats::NEWEST,
+    )
 }
 
 /// Archives messages given as sender, recipient and time.
@@ -128,7 +127,7 @@ fn archive_without(
     };
     let erase = Command::Erase(erased.iter().map(erasure).collect());
     let cx = cx(0, 0);
-    state.execute(&cx, erase, &ReadSet::default()).unwrap();
+    state.execute(&cx, erase, &State::default()).unwrap();
     book.0.retain(|id, _| id % 2 == 0 || !erased.contains(id));
     let all = book.0.iter().filter(|(id, _)| !erased.contains(id));
     let all = all.map(|(id, put)| {

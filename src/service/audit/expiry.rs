@@ -162,7 +162,7 @@ fn first_dated(
 mod tests {
     use hearth_base::formats;
     use hearth_base::jid::Domain;
-    use hearth_state::{Collection, Context, ReadSet};
+    use hearth_state::{Collection, Context};
 
     use super::*;
     use crate::audit::tests::sample_log;
@@ -179,15 +179,14 @@ mod tests {
             .unwrap()
             .unwrap();
         assert_eq!(upto.id, 700);
-        let cx = Context {
-            id_offset: 0,
-            index: 2000,
-            at: Timestamp(0),
-            domain: Domain::parse("example.org").unwrap(),
-            format: formats::NEWEST,
-        };
+        let cx = Context::new(
+            2000,
+            Timestamp(0),
+            Domain::parse("example.org").unwrap(),
+            formats::NEWEST,
+        );
         let expire = Audited::Expire(upto);
-        audit.execute(&cx, expire, &ReadSet::default()).unwrap();
+        audit.execute(&cx, expire, &State::default()).unwrap();
         assert_eq!(verify(&book, &audit).unwrap(), 800);
         book.0.retain(|id, _| *id > 700);
         assert_eq!(verify(&book, &audit).unwrap(), 800);

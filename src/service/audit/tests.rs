@@ -40,13 +40,12 @@ impl TableReader for MemoryAuditTable {
 pub(crate) fn sample_log(n: u64) -> (MemoryAuditTable, Audit) {
     let (mut table, mut audit) = (MemoryAuditTable::default(), Audit::default());
     for index in 1..=n {
-        let cx = Context {
-            id_offset: 0,
+        let cx = Context::new(
             index,
-            at: Timestamp(i64::try_from(index).unwrap() * 1000),
-            domain: Domain::parse("example.org").unwrap(),
-            format: formats::NEWEST,
-        };
+            Timestamp(i64::try_from(index).unwrap() * 1000),
+            Domain::parse("example.org").unwrap(),
+            formats::NEWEST,
+        );
         let username = if index % 2 == 1 { "ann" } else { "bob" };
         let entry = NewEntry {
             username: username.into(),

@@ -79,13 +79,12 @@ fn source() -> ExportSource {
         copied: Vec::new(),
         author: None,
     };
-    let cx = Context {
-        id_offset: 0,
-        index: 99,
-        at: Timestamp(1_700_000_000_000),
-        domain: ann.to_domain(),
-        format: formats::NEWEST,
-    };
+    let cx = Context::new(
+        99,
+        Timestamp(1_700_000_000_000),
+        ann.to_domain(),
+        formats::NEWEST,
+    );
     let mut archive = MemoryArchive::default();
     for put in world.state.messages.on_effect(&cx, routed).table {
         archive.0.insert(put.key, put);

@@ -12,7 +12,7 @@ use hearth_base::jid::Domain;
 use hearth_state::changes::{
     ChangeKind, ChangeSet, Command, FeedEntryId, ItemChange, Kind, Origin,
 };
-use hearth_state::{Collection, Context, Effect, ReadSet};
+use hearth_state::{Collection, Context, Effect, State};
 use uuid::Uuid;
 
 use super::*;
@@ -41,13 +41,12 @@ impl TableReader for MemoryFeedTable {
 }
 
 fn cx(index: u64) -> Context {
-    Context {
-        id_offset: 0,
+    Context::new(
         index,
-        at: Timestamp(i64::try_from(index * 100).unwrap()),
-        domain: Domain::parse("example.org").unwrap(),
-        format: formats::NEWEST,
-    }
+        Timestamp(i64::try_from(index * 100).unwrap()),
+        Domain::parse("example.org").unwrap(),
+        formats::NEWEST,
+    )
 }
 
 /// A feed of this many entries, each touching three items. Their log indexes are 10, 20 and so on.
@@ -115,7 +114,7 @@ fn an_expired_position_is_rejected() {
     let (number, index) = (20, 200);
     let expire = Command::Expire(FeedEntryId { number, index });
     changes
-        .execute(&cx(900), expire, &ReadSet::default())
+        .execute(&cx(900), expire, &State::default())
         .unwrap();
     let after = |index, event| cursor(&table, &changes, index, event);
     assert_eq!(after(190, None), None);
