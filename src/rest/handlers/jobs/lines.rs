@@ -9,7 +9,8 @@ use futures_util::{StreamExt, stream};
 use hearth_migrate::json_lines::reject_array;
 use hearth_service::jobs::{JobUpload, Simulation, UploadDigest};
 use hearth_service::{Invalid, ServiceError};
-use hearth_state::jobs::{ExpectedError, Line, Request};
+use hearth_state::Part;
+use hearth_state::jobs::{ExpectedError, Line};
 
 use super::upload::Upload;
 use super::{errors, upload_error};
@@ -23,7 +24,7 @@ const LINES_PER_THREAD: usize = 2;
 
 /// A line that has passed its handler.
 enum Prepared {
-    Commands(JobLine, Vec<Request>),
+    Commands(JobLine, Vec<Part>),
     /// Its handler has read the state, which the lines before it can change, so it has to be sent again after them.
     Dependent(JobLine),
     /// Its result depends on the lines before it, so it has not been sent yet.
@@ -138,7 +139,7 @@ async fn simulate(
     simulation: &Simulation<'_>,
     intake: &mut JobUpload<'_>,
     (number, line): (u64, &JobLine),
-    requests: &[Request],
+    requests: &[Part],
 ) -> Result<()> {
     let before = simulation.fork();
     let Some(refusal) = simulation.apply(requests).await? else {
