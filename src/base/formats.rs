@@ -27,6 +27,10 @@ use serde::ser::{Serialize, Serializer};
 /// The oldest readable format.
 pub const OLDEST: u8 = 1;
 
+/// The oldest format in which a node serves: that of the previous release. A store of an older
+/// format is raised before the service layer starts.
+pub const OLDEST_SERVED: u8 = 7;
+
 /// The newest format that is read and written.
 pub const NEWEST: u8 = 8;
 

@@ -8,8 +8,7 @@
 //!
 //! Formats 5 to 7 stored a default for an omitted key. Such a value stays only if every member that answers states it.
 //!
-//! Older formats store no limits. The first rule then applies each time, and a member whose value is unknown may
-//! keep everything.
+//! Until limits are stored, the first rule applies each time, and a member whose value is unknown may keep everything.
 
 use std::fmt::Display;
 
@@ -121,9 +120,7 @@ impl Overview {
             days: DAYS.effective(self),
             messages: MESSAGES.effective(self),
         };
-        let can_begin = FormatRules::of(self.format).stores_archive_limits()
-            && self.may_shorten()
-            && self.unknown_archive_limits().is_none();
+        let can_begin = self.may_shorten() && self.unknown_archive_limits().is_none();
         let cluster = self.retention.map(|stored| stored.cluster);
         let cluster = cluster.or(can_begin.then_some(self.cluster));
         RetentionPlan {
@@ -166,10 +163,7 @@ impl Overview {
             .iter()
             .filter(|member| member.config().is_none());
         let reasons: Vec<_> = unknown
-            .map(|member| match &member.report {
-                None => format!("{} does not answer", member.name),
-                Some(_) => format!("{} runs a release before 0.5", member.name),
-            })
+            .map(|member| format!("{} does not answer", member.name))
             .collect();
         (!reasons.is_empty()).then(|| reasons.join(", "))
     }
@@ -295,15 +289,9 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_stored_in_an_older_format_or_before_all_members_have_answered() {
+    fn nothing_is_stored_before_all_members_have_answered() {
         let incomplete = cluster(None, [30, 30, DOWN]);
         assert_eq!(incomplete.retention_plan(), RetentionPlan::default());
-        let old = Overview {
-            format: 4,
-            ..cluster(None, [30, 60, 30])
-        }
-        .retention_plan();
-        assert_eq!((old.effective.days, old.to_store), (60, None));
     }
 
     #[test]

@@ -38,8 +38,6 @@ pub struct NodeDiagnostics {
 /// Why a member's diagnostics are missing.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DiagnosticsError {
-    #[error("the node runs an older release that provides no diagnostics")]
-    Unsupported,
     #[error("the node did not respond within {} seconds", TIMEOUT.as_secs())]
     TimedOut,
     #[error("the node is unavailable: {0}")]
@@ -49,7 +47,6 @@ pub enum DiagnosticsError {
 impl From<Status> for DiagnosticsError {
     fn from(status: Status) -> Self {
         match status.code() {
-            Code::Unimplemented => Self::Unsupported,
             Code::DeadlineExceeded => Self::TimedOut,
             _ => Self::Unavailable(status.message().to_owned()),
         }
@@ -146,9 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_older_release_is_told_apart_from_a_failure() {
-        let unimplemented = DiagnosticsError::from(Status::unimplemented(""));
-        assert_eq!(unimplemented, DiagnosticsError::Unsupported);
+    fn a_timeout_is_told_apart_from_a_failure() {
         let late = DiagnosticsError::from(Status::deadline_exceeded(""));
         assert_eq!(late, DiagnosticsError::TimedOut);
     }

@@ -22,7 +22,6 @@ use hearth_transport::cluster::{DrainRequest, RemoveRequest, TransferRequest};
 use tokio::sync::{Mutex, watch};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
-use tonic::Code;
 use uuid::Uuid;
 
 use super::PeerClient;
@@ -129,8 +128,7 @@ impl Cluster {
         let heartbeats = HeartbeatTable::default();
         let peers = Arc::<Peers>::default();
         let admin = MembershipAdmin::new(group.clone(), views.clone(), heartbeats.clone());
-        let history = History::open(&own.data_dir, Timestamp::now())
-            .with_loaded_state(&views.load_full(), own.newest_format());
+        let history = History::open(&own.data_dir, Timestamp::now());
 
         Self {
             history: Arc::new(history),
@@ -173,10 +171,34 @@ impl Cluster {
         &self.group
     }
 
-    /// Holds back format upgrades until the cluster has this many members, because some of them may
-    /// not support the newer format.
+    /// Holds back the newest format until the cluster has this many members, because some of them
+    /// do not support it.
     pub fn await_members(&self, members: usize) {
         self.admin.await_members(members);
+    }
+
+    /// Raises a format that is not served, if this node is the only member. Call it before another node can join: the
+    /// first format of a new cluster then depends on no heartbeat, and its bootstrap is written in that format.
+    ///
+    /// # Errors
+    /// The log cannot be written.
+    pub async fn raise_format_if_alone(&self) -> Result<(), RaftCallError> {
+        let is_alone = matches!(&self.group.members()[..], [only] if only.id == self.group.me());
+        if !is_alone || self.views.load().nodes.format() >= formats::OLDEST_SERVED {
+            return Ok(());
+        }
+
+        if self.admin.awaits_members() {
+            self.raise_format(formats::OLDEST_SERVED).await
+        } else {
+            self.raise_format(self.own.newest_format()).await
+        }
+    }
+
+    async fn raise_format(&self, format: u8) -> Result<(), RaftCallError> {
+        let domain = self.own.domain.clone();
+        let payload = local_node::encode_raise(&self.group, &self.views, format, domain)?;
+        self.group.write(payload).await.map(drop)
     }
 
     /// Starts the background tasks of a clustered node. Other nodes reach it at `advertise`.
@@ -229,9 +251,7 @@ impl Cluster {
     pub async fn announce_standalone(&self) -> Result<(), RaftCallError> {
         let newest = self.own.newest_format();
         if self.views.load().nodes.format() < newest {
-            let domain = self.own.domain.clone();
-            let payload = local_node::encode_raise(&self.group, &self.views, newest, domain)?;
-            self.group.write(payload).await?;
+            self.raise_format(newest).await?;
         }
 
         let incarnation = self.write(self.own.up()).await?;
@@ -341,11 +361,6 @@ impl Cluster {
                 };
             };
 
-            // A leader of a release before store format 3 does not check the files itself.
-            if !force {
-                self.file_guard.check(Change::removal(node)).await?;
-            }
-
             let request = RemoveRequest {
                 node,
                 forwarded: true,
@@ -378,16 +393,11 @@ impl Cluster {
                 .peer_client()
                 .map_err(|_| temporary("cannot be reached"))?;
 
-            match peer_client
+            peer_client
                 .drain(node, &at, DrainRequest { draining })
                 .await
-            {
-                Ok(_) => Ok(at.uuid),
-                Err(status) if status.code() == Code::Unimplemented => {
-                    Err(temporary("runs an older release: run this command there"))
-                }
-                Err(_) => Err(temporary("does not answer")),
-            }
+                .map_err(|_| temporary("does not answer"))?;
+            Ok(at.uuid)
         })
     }
 

@@ -17,7 +17,7 @@ use uuid::Uuid;
 
 use super::raft_group::{RaftCallError, RaftClient};
 
-pub(crate) const DOMAIN: &str = "xmpp.domain";
+const DOMAIN: &str = "xmpp.domain";
 
 #[derive(Clone, Debug)]
 pub struct LocalNode {

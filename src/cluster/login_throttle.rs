@@ -66,7 +66,7 @@ impl Cluster {
         let _ = self.login_throttle.0.set(Box::new(inspect));
     }
 
-    /// Asks all members at the same time. One that does not answer, or runs an older release, has `None`.
+    /// Asks all members at the same time. One that does not answer has `None`.
     pub fn login_throttles(
         &self,
         name: &Localpart,

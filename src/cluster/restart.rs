@@ -11,8 +11,6 @@ use crate::{MemberStatus, Overview};
 
 /// With fewer voters, the quorum needs all of them.
 pub const MIN_VOTERS: usize = 3;
-/// The error for a drain that is to wait for its turn, in a cluster that cannot record one.
-pub const TURNS_UNSUPPORTED: &str = "nodes cannot take turns before store format 5; restart one at a time with `hearth cluster next --wait` and a plain drain";
 /// The maximum lag, in log entries, of a node that counts as caught up.
 pub const MAX_LAG: u64 = 1000;
 

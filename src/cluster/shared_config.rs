@@ -92,7 +92,7 @@ fn compared_values(config: &Config) -> Vec<(&'static str, String)> {
 }
 
 impl MemberStatus {
-    /// `None` if it does not answer, or runs a release before 0.5.
+    /// `None` if it does not answer.
     pub(crate) fn config(&self) -> Option<&SharedConfig> {
         self.report.as_ref()?.config.as_ref()
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hearth_actors::{FrozenState, Replica};
-use hearth_state::{FormatRules, Table, encoding};
+use hearth_state::Table;
 use hearth_store::engine::{Disk, Keyspace, Order, TableReader};
 use hearth_store::erasure::delete_erased;
 use hearth_store::expiry::delete_expired;
@@ -23,12 +23,6 @@ use super::set_aside;
 /// openraft ignores a request for a snapshot while it builds one, so the request is repeated.
 const SNAPSHOT_RETRY: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-
-/// Whether a record of a snapshot or a backup is of a format whose tables are in segments.
-pub(crate) fn needs_segments(record: &[u8]) -> bool {
-    encoding::format_of(record)
-        .is_some_and(|format| FormatRules::of(format).keeps_tables_in_segments())
-}
 
 impl<R: Replica> RaftNode<R> {
     /// `None` while the tables are in sled.

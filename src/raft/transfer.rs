@@ -9,6 +9,7 @@ use std::io;
 
 use hearth_actors::Replica;
 use hearth_state::Table;
+use hearth_state::encoding::keeps_tables_in_segments;
 use hearth_store::checked::Records;
 use hearth_store::engine::{Keyspace, damaged};
 use hearth_store::segments::FlushScope;
@@ -17,7 +18,6 @@ use serde::{Deserialize, Serialize};
 use tokio::runtime::Handle;
 
 use crate::snapshot::SnapshotFile;
-use crate::storage::needs_segments;
 use crate::{RaftNode, small_file};
 
 const CHECKPOINT_FILE: &str = "transfer";
@@ -67,7 +67,7 @@ pub(crate) struct TableReceiver<'n, R: Replica> {
 impl<'n, R: Replica> TableReceiver<'n, R> {
     pub(crate) fn begin(node: &'n RaftNode<R>, snapshot: &SnapshotFile) -> io::Result<Self> {
         let first = snapshot.records()?.next().transpose()?;
-        if first.is_some_and(|(_, record)| needs_segments(&record)) {
+        if first.is_some_and(|(_, record)| keeps_tables_in_segments(&record)) {
             Handle::current().block_on(node.inner.tables.migrate_if_empty(&node.inner.writer))?;
         }
         let checkpoint = node.checkpoint()?;

@@ -57,7 +57,7 @@ fn starts_with_constant(code: &str) -> bool {
     let name = last_segment(&path);
     let is_upper_case = name.len() > 1 && !name.contains(char::is_lowercase);
     path.starts_with(|c: char| c.is_ascii_digit())
-        || is_upper_case && !["NEWEST", "OLDEST"].contains(&name)
+        || is_upper_case && !["NEWEST", "OLDEST", "OLDEST_SERVED"].contains(&name)
 }
 
 /// Whether a comparison or a `match` of a format with a constant starts at this offset.

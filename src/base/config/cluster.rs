@@ -48,8 +48,8 @@ pub struct Cluster {
     /// Seconds without a heartbeat after which a node is removed from the cluster, provided that
     /// three voters remain and a majority of them stores every uploaded file. 0: never.
     pub remove_after_s: u64,
-    /// The newest storage format that this node may write. 0: the newest that it knows. Set the
-    /// older one if you may have to downgrade.
+    /// The newest storage format that this node may write. 0: the newest that it knows. Set that of
+    /// the previous release if you may have to downgrade. Older formats are refused.
     pub format: u8,
 }
 

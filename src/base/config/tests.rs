@@ -153,6 +153,10 @@ fn errors_name_file_line_and_key_on_one_line() {
             "[proxies]\ntrusted = [\"10.0.0.0/8\", \"lb\"]\n",
             "h.toml:2: proxies.trusted: \"lb\" is neither",
         ),
+        (
+            "[cluster]\nformat = 6\n",
+            "h.toml:2: cluster.format: must be 0 or at least ",
+        ),
         ("data_dir = \"\"\n", "h.toml:1: data_dir: must not be empty"),
         ("[log]\nfilter = \"loud=7x\"\n", "h.toml:2: log.filter: "),
         (

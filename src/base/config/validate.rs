@@ -82,6 +82,13 @@ impl Config {
                 "must be less than cluster.down_after_ms".to_owned(),
             ));
         }
+        if cluster.newest_format() < formats::OLDEST_SERVED {
+            let reason = format!(
+                "must be 0 or at least {}, because this release serves no older format; remove the key, and take a backup first if you may have to downgrade",
+                formats::OLDEST_SERVED
+            );
+            return Err(("cluster.format", reason));
+        }
         if let Some(zone) = &cluster.zone {
             super::Cluster::check_zone(zone)
                 .map_err(|expected| ("cluster.zone", format!("must be {expected}")))?;

@@ -10,11 +10,10 @@ use hearth_store::FileStore;
 use hearth_transport::files::files_client::FilesClient;
 use hearth_transport::files::{InventoryRequest, InventoryResponse};
 use tokio::time::timeout;
+use tonic::Status;
 use tonic::transport::Channel;
-use tonic::{Code, Status};
 
 use super::bulk_client;
-use super::legacy_formats::probe_each;
 use crate::OpenraftGroup;
 use crate::raft_group::{GroupMember, RaftClient, RaftMember};
 use crate::rpc::client::within;
@@ -23,7 +22,7 @@ use crate::rpc::client::within;
 const PAGE_SIZE: usize = 32 * 1024;
 const HASH_BYTES: usize = 32;
 /// The timeout of one request, including a new connection.
-pub(super) const RPC_TIMEOUT: Duration = Duration::from_secs(4);
+const RPC_TIMEOUT: Duration = Duration::from_secs(4);
 /// The time that one node has for all of its requests. A forwarded removal waits 15 seconds.
 const NODE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -120,13 +119,8 @@ async fn query_peer(
             hashes: bytes.into(),
             rescan: stored.is_empty(),
         };
-        match within(RPC_TIMEOUT, client.inventory(request)).await {
-            Ok(response) => stored.extend(response.stored),
-            Err(status) if status.code() == Code::Unimplemented => {
-                return probe_each(client, hashes).await;
-            }
-            Err(status) => return Err(status),
-        }
+        let response = within(RPC_TIMEOUT, client.inventory(request)).await?;
+        stored.extend(response.stored);
     }
     Ok(stored)
 }

@@ -5,7 +5,6 @@
 
 mod catch_up;
 mod inventory;
-mod legacy_formats;
 mod uploads;
 
 use std::io;
@@ -183,7 +182,6 @@ impl FileReplicator {
         for member in members.filter(|member| member.id != self.group.me()) {
             let chunks = self.read_file_at(member.id, file.hash, from, length, IDLE_TIMEOUT);
             match chunks.await {
-                // Releases before store format 3 do not verify what they send.
                 Ok(chunks) if is_whole => return Some(verified(chunks, file.hash, file.size)),
                 Ok(chunks) => return Some(chunks),
                 Err(_) => {}

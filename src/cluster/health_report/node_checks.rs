@@ -1,7 +1,7 @@
 //! The findings that follow from the status of one node.
 
 use hearth_base::clock::{self, Timestamp};
-use hearth_base::telemetry::health::{Check, Finding, Severity, expires_soon};
+use hearth_base::telemetry::health::{Check, Finding, Severity};
 
 use crate::restart::MAX_LAG;
 use crate::status::{MemberStatus, NodeReport};
@@ -36,7 +36,6 @@ pub(super) fn node_findings(report: &NodeReport, now: Timestamp) -> impl Iterato
         .chain(disk_space(report))
         .chain(disk_inodes(report))
         .chain(clock_skew(report))
-        .chain(certificate_of_older_release(report, now))
         .chain(failing)
 }
 
@@ -90,17 +89,4 @@ fn clock_skew(report: &NodeReport) -> Option<Finding> {
     let offset = clock::describe_offset(ahead);
     let message = format!("the clock is {offset} the cluster; synchronize it with NTP");
     Some(Finding::new(Check::Clock, Severity::Warning, message))
-}
-
-/// Releases without workers report no findings, but they send the expiry time.
-fn certificate_of_older_release(report: &NodeReport, now: Timestamp) -> Option<Finding> {
-    let end = report
-        .certificate_expiry
-        .filter(|_| report.workers.is_empty())?;
-    let (severity, verb) = match end <= now {
-        true => (Severity::Critical, "expired"),
-        false => (Severity::Warning, "expires"),
-    };
-    let message = format!("the XMPP certificate {verb} at {}", end.to_stamp());
-    expires_soon(None, end, now).then(|| Finding::new(Check::Certificate, severity, message))
 }

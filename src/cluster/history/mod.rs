@@ -26,7 +26,6 @@ use std::time::Duration;
 use hearth_base::clock::Timestamp;
 use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_raft::NodeId;
-use hearth_state::{FormatRules, State};
 use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
@@ -37,7 +36,6 @@ pub use self::series::{Series, Unit};
 use self::store::Store;
 pub(crate) use self::window::TIERS;
 pub use self::window::{Period, Window, WindowError};
-use crate::local_node::DOMAIN;
 
 /// How long a shutdown waits for the last write.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
@@ -129,8 +127,6 @@ pub(crate) struct History {
     is_turned_off: AtomicBool,
     /// The process is stopping because of a fatal error.
     has_failed: AtomicBool,
-    /// A release without a history has written the data directory.
-    has_older_data: bool,
 }
 
 impl History {
@@ -149,17 +145,7 @@ impl History {
             is_recording: AtomicBool::new(false),
             is_turned_off: AtomicBool::new(false),
             has_failed: AtomicBool::new(false),
-            has_older_data: false,
         }
-    }
-
-    /// Notes the state that the node has loaded from disk, and the newest format that it may write.
-    /// Data in an earlier format is the only trace that a release without a history leaves.
-    pub(crate) fn with_loaded_state(mut self, state: &State, newest_format: u8) -> Self {
-        self.has_older_data = state.properties.value(DOMAIN).is_some()
-            && !state.rules().has_node_history()
-            && FormatRules::of(newest_format).has_node_history();
-        self
     }
 
     /// Records a clean shutdown.
@@ -175,7 +161,7 @@ impl History {
     }
 
     pub(crate) fn start(&self, now: Timestamp, version: &str) {
-        self.store().start_run(now, version, self.has_older_data);
+        self.store().start_run(now, version);
         self.is_recording.store(true, Ordering::Relaxed);
     }
 

@@ -98,7 +98,7 @@ impl Store {
     }
 
     /// Records the start of a process, and how it differs from the previous one.
-    pub(crate) fn start_run(&mut self, time: Timestamp, version: &str, has_older_data: bool) {
+    pub(crate) fn start_run(&mut self, time: Timestamp, version: &str) {
         let previous = self.run().cloned();
         let text = match &previous {
             None => format!("Started version {version}"),
@@ -108,10 +108,6 @@ impl Store {
         self.add_event(time, Event::RESTART, text);
         if let Some(run) = previous.as_ref().filter(|run| run.version != version) {
             let text = format!("Version changed from {} to {version}", run.version);
-            self.add_event(time, Event::UPGRADE, text);
-        }
-        if previous.is_none() && has_older_data {
-            let text = format!("Version changed from a release before 0.3.0 to {version}");
             self.add_event(time, Event::UPGRADE, text);
         }
         let run = Run {

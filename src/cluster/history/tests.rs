@@ -206,17 +206,6 @@ fn the_default_step_is_the_finest_that_is_kept_and_bad_periods_are_refused() {
 }
 
 #[test]
-fn the_first_start_with_older_data_is_an_upgrade() {
-    let mut store = super::Store::new(Vec::new());
-    store.start_run(Timestamp(T0), "0.3.0", true);
-    store.start_run(Timestamp(T0 + MINUTE), "0.3.0", true);
-    let recording = store.read(window("1h", None, T0 + 2 * MINUTE).unwrap());
-    let events = recording.events.iter();
-    let kinds: Vec<_> = events.map(|event| event.kind.as_str()).collect();
-    assert_eq!(kinds, [Event::RESTART, Event::UPGRADE, Event::RESTART]);
-}
-
-#[test]
 fn a_quorum_that_was_lost_before_a_restart_is_regained_after_it() {
     let dir = tempfile::tempdir().unwrap();
     for (time, observations) in [(T0, [true, false]), (T0 + MINUTE, [true, true])] {

@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hearth_base::clock::{DAY, Timestamp};
 use hearth_base::telemetry::health::{Check, Severity};
-use hearth_state::FormatRules;
 use serde::{Deserialize, Serialize};
 
 use super::records::{Announcement, Phase, Record, Records, after};
@@ -243,8 +242,8 @@ impl Records {
 }
 
 impl Overview {
-    /// The node that sends the notifications. All nodes that reach each other choose the same one, also those of
-    /// release 0.4, and prefer one whose deliveries do not fail.
+    /// The node that sends the notifications. All nodes that reach each other choose the same one, and prefer
+    /// one whose deliveries do not fail.
     fn announcer(&self, medium: Medium) -> Option<&MemberStatus> {
         let ranked = self.members.iter().filter_map(|member| {
             let report = member.report.as_ref()?;
@@ -264,17 +263,5 @@ impl Overview {
     /// Whether the queried node sends the notifications.
     pub fn is_announcer(&self, medium: Medium) -> bool {
         self.announcer(medium).map(|member| member.id) == Some(self.queried_node)
-    }
-
-    /// Whether the queried node sends this alert. An announcer of release 0.4 does not learn that another node has
-    /// been without a quorum, so that node sends the alarm itself.
-    pub fn is_sender_of(&self, medium: Medium, alert: &Alert) -> bool {
-        let announcer = self.announcer(medium).and_then(|one| one.report.as_ref());
-        self.is_announcer(medium)
-            || announcer.is_some_and(|own| {
-                u8::try_from(own.known_format)
-                    .is_ok_and(|known| !FormatRules::of(known).keeps_incident_records())
-            }) && alert.key == IncidentKey::new(Check::Quorum, Some(self.queried_node))
-                && alert.end.is_none()
     }
 }

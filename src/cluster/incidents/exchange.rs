@@ -1,4 +1,4 @@
-//! The records in the nodes' statuses. Release 0.4 sends and reads only the announcements.
+//! The records and the announcements in the nodes' statuses.
 
 use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health::Severity;

@@ -230,9 +230,6 @@ fn a_finding_of_the_leader_lasts_until_the_next_leader_has_had_time_to_check() {
 fn cluster_with(check: Check, leader: usize) -> Option<Overview> {
     let mut overview = overview(5, |_| ());
     let all = &mut overview.members;
-    for at in 0..5 {
-        report(all, at).unchecked = Some(Vec::new());
-    }
 
     let reporters = match (check, check.runner()) {
         (_, Runner::Leader) => leader..leader + 1,
@@ -267,7 +264,7 @@ fn neither_a_new_leader_nor_a_restarted_bystander_raises_or_resolves_any_check()
         let mut starting = settled.clone();
         starting.members[2].incarnation = Some(99);
         report(&mut starting.members, 2).findings.clear();
-        report(&mut starting.members, 2).unchecked = Some(vec![check.name().to_owned()]);
+        report(&mut starting.members, 2).unchecked = vec![check.name().to_owned()];
         sent.extend(node.run_on(1, first.clone()));
         node.leader = 3;
         sent.extend(node.run_on(99, starting.clone()));
@@ -473,7 +470,7 @@ fn a_record_of_release_0_5_about_a_former_leader_ends() {
     );
 
     node.run(19, |all| {
-        report(all, 4).unchecked = Some(vec![Check::GroupNames.name().to_owned()])
+        report(all, 4).unchecked = vec![Check::GroupNames.name().to_owned()]
     });
     assert!(node.records.list()[0].end.is_some());
 }

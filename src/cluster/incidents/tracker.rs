@@ -118,7 +118,6 @@ pub struct Tracker {
     /// `None` once this process has found the leader.
     startup_end: Option<Instant>,
     incarnations: BTreeMap<NodeId, Option<u64>>,
-    leader: Option<NodeId>,
     /// The members that have not been up since this node first saw them, and when that was.
     joining: BTreeMap<NodeId, Instant>,
     has_skipped_round: bool,
@@ -131,7 +130,6 @@ impl Tracker {
             timers: BTreeMap::new(),
             startup_end: Some(now + STARTUP_TIME),
             incarnations: BTreeMap::new(),
-            leader: None,
             joining: BTreeMap::new(),
             has_skipped_round: false,
         }
@@ -258,17 +256,11 @@ impl Tracker {
         let members = overview.members.iter();
         let current = members.map(|one| (one.id, one.incarnation)).collect();
         let before = std::mem::replace(&mut self.incarnations, current);
-        let has_new_leader = std::mem::replace(&mut self.leader, overview.leader) != self.leader;
-
-        // Releases before 0.6 do not say which checks they have yet to run.
-        let mut reports = overview.members.iter().flat_map(|member| &member.report);
-        let has_older_release = reports.any(|own| own.unchecked.is_none());
 
         for (key, timers) in &mut self.timers {
-            let has_new_reporter = match key.node {
-                Some(node) => before.get(&node) != self.incarnations.get(&node),
-                None => has_older_release && (has_new_leader || before != self.incarnations),
-            };
+            let has_new_reporter = key
+                .node
+                .is_some_and(|node| before.get(&node) != self.incarnations.get(&node));
             if has_new_reporter && !key.is_outage() {
                 timers.warm_up_end = Some(now + WARM_UP);
             }

@@ -66,8 +66,8 @@ pub struct JoiningNode {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BootstrapOutcome {
-    /// This node creates the cluster. If some seeds may not support its store format, it waits for
-    /// `awaited` members before writing that format; 0 if all support it.
+    /// This node creates the cluster. If some seeds do not support its store format, it writes that of
+    /// the previous release at least until it has `awaited` members; 0 if all support it.
     Founder { awaited: usize },
     Joined {
         cluster: Uuid,

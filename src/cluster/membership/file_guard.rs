@@ -103,7 +103,7 @@ impl FileGuard {
     ///
     /// # Errors
     /// The change is not safe, or the cluster has no majority.
-    pub(crate) async fn check(&self, change: Change) -> Result<(), AdminError> {
+    async fn check(&self, change: Change) -> Result<(), AdminError> {
         let state = self.reads.linearizable().await;
         let state = state.map_err(|error| AdminError::Temporary(error.to_string()))?;
         let members = self.group.members();

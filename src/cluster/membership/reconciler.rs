@@ -325,10 +325,7 @@ impl<G: RaftMember> Reconciler<G> {
             .raise_format(format, self.own.domain.clone())
             .await
             .map_err(|error| error.to_string())?;
-        tracing::info!(
-            format,
-            "upgraded the store format, which all members now support"
-        );
+        tracing::info!(format, "upgraded the store format");
         Ok(())
     }
 

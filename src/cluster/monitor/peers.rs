@@ -185,7 +185,7 @@ impl Cluster {
         Ok(Next::Idle)
     }
 
-    /// The round-trip time, without the delay that the node adds. Releases before 0.5 do not report that delay.
+    /// The round-trip time, without the delay that the node adds.
     async fn timed_ping(&self, node: NodeId) -> Result<Option<Duration>, Status> {
         let (Ok(client), Some(address)) = (self.group.peer_client(), self.group.address_of(node))
         else {

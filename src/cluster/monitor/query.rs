@@ -175,7 +175,6 @@ fn with_node_name(text: &str, members: &[MemberStatus]) -> Option<String> {
 
 fn failure_reason(status: &Status) -> String {
     match status.code() {
-        Code::Unimplemented => "runs an older release that keeps no history".to_owned(),
         Code::FailedPrecondition if status.message() == TURNED_OFF => TURNED_OFF.to_owned(),
         _ => format!("is unreachable: {}", status.message()),
     }
@@ -279,10 +278,5 @@ mod tests {
         let (mut first, mut second) = (recording(&[10]), recording(&[12, 13, 90]));
         remove_repeated_findings(&mut [&mut first, &mut second]);
         assert_eq!((first, second), (recording(&[10]), recording(&[13, 90])));
-    }
-
-    #[test]
-    fn a_node_without_the_rpc_is_reported_as_too_old() {
-        assert!(failure_reason(&Status::unimplemented("")).contains("older release"));
     }
 }

@@ -474,9 +474,6 @@ async fn forward_join(
 
 /// Whether another process is still running as this member at its previous address.
 async fn is_duplicate_process(group: &OpenraftGroup, request: &JoinRequest) -> bool {
-    if request.process.is_empty() {
-        return false; // older releases send no process id
-    }
     if request.node == group.me() {
         return request.process != process().as_bytes()[..];
     }
@@ -495,7 +492,6 @@ async fn is_duplicate_process(group: &OpenraftGroup, request: &JoinRequest) -> b
         .is_ok_and(|found| {
             found.cluster == request.cluster
                 && found.uuid == request.uuid
-                && !found.process.is_empty()
                 && found.process != request.process
         })
 }

@@ -499,8 +499,7 @@ fn report(own: StatusResponse, last: u64, pinned_index: Option<u64>) -> NodeRepo
     NodeReport {
         version: own.version,
         formats: [own.oldest_format, own.newest_format],
-        // Releases before format 2 do not report it.
-        known_format: own.known_format.max(own.newest_format),
+        known_format: own.known_format,
         last_log: own.last_log,
         applied: own.applied,
         lag: last.saturating_sub(own.applied),
@@ -536,7 +535,7 @@ fn report(own: StatusResponse, last: u64, pinned_index: Option<u64>) -> NodeRepo
         config: own.config,
         observed: own.observed,
         inodes: [own.inodes_free, own.inodes_total],
-        unchecked: own.unchecked.map(|list| list.checks),
+        unchecked: own.unchecked.unwrap_or_default().checks,
     }
 }
 

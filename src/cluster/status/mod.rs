@@ -81,11 +81,11 @@ pub struct NodeReport {
     pub memory_limit: u64,
     /// Its connection limits, the fullest first. Releases before 0.8 send none.
     pub connections: Vec<ConnectionUsage>,
-    /// The name and size of each part of that memory. Older releases send none.
+    /// The name and size of each part of that memory.
     pub memory_parts: Vec<(String, u64)>,
     /// The free space and the size of the disk with its data, in bytes.
     pub disk: [u64; 2],
-    /// The free space that it keeps for deletions and its own upkeep, in bytes; 0 for older releases.
+    /// The free space that it keeps for deletions and its own upkeep, in bytes.
     pub disk_reserve: u64,
     /// Its part in the migration of the tables, as in a status response.
     pub migration: u32,
@@ -95,31 +95,31 @@ pub struct NodeReport {
     pub certificate_expiry: Option<Timestamp>,
     /// The keys of its configuration that take precedence over the cluster certificate.
     pub certificate_overrides: Vec<String>,
-    /// What its own health checks have found. Older releases send none.
+    /// What its own health checks have found.
     pub findings: Vec<Finding>,
-    /// Its background tasks. Older releases send none.
+    /// Its background tasks.
     pub workers: Vec<WorkerStatus>,
-    /// Whether it has contact with a majority. Older releases send neither this nor the following.
+    /// Whether it has contact with a majority.
     pub in_contact: Option<bool>,
     pub flush_delay: Duration,
-    /// How long it waits for a CPU. `None` from releases before 0.7, and just after a start.
+    /// How long it waits for a CPU. `None` just after a start.
     pub scheduling_delay: Option<Duration>,
     /// The members that do not answer its pings.
     pub unreachable: Vec<NodeId>,
-    /// Why its requests for the statuses of these members fail. Releases before 0.7 send none.
+    /// Why its requests for the statuses of these members fail.
     pub failed_calls: Vec<(NodeId, Absence)>,
-    /// The round-trip time to each member that answers. Releases before 0.5 send none.
+    /// The round-trip time to each member that answers.
     pub round_trips: Vec<(NodeId, Duration)>,
     /// From the leader: the members that have long acknowledged none of the entries that they lack.
     pub not_acknowledging: Vec<NodeId>,
     /// The [ids](crate::incidents::IncidentKey::id) of what its last health checks have found.
     pub observed: Vec<String>,
-    /// `None` from releases before 0.5.
+    /// The keys of its configuration that affect the whole cluster.
     pub config: Option<SharedConfig>,
     /// The free and the total inodes of the disk with its data. The total is 0 if it is unlimited or not known.
     pub inodes: [u64; 2],
-    /// The health checks for which it has no result yet. `None` from releases before 0.6.
-    pub unchecked: Option<Vec<String>>,
+    /// The health checks for which it has no result yet.
+    pub unchecked: Vec<String>,
 }
 
 impl NodeReport {
@@ -129,10 +129,7 @@ impl NodeReport {
     }
 
     pub(crate) fn has_checked(&self, check: Check) -> bool {
-        self.unchecked
-            .iter()
-            .flatten()
-            .all(|name| name != check.name())
+        self.unchecked.iter().all(|name| name != check.name())
     }
 
     pub fn is_stalled(&self) -> bool {
@@ -209,7 +206,18 @@ impl Overview {
         let known = |member: &MemberStatus| Some(member.report.as_ref()?.known_format);
         let format = u32::from(self.format) + 1;
         let newest = self.members.iter().filter_map(known).max()?;
-        let waits_for = self.members.iter().filter_map(|member| {
+        (newest >= format).then(|| Upgrade {
+            format,
+            waits_for: self
+                .not_ready_for(format)
+                .map(|(member, reason)| (member.id, reason))
+                .collect(),
+        })
+    }
+
+    /// The members that are not known to support a store format, each with the reason.
+    pub fn not_ready_for(&self, format: u32) -> impl Iterator<Item = (&MemberStatus, String)> {
+        self.members.iter().filter_map(move |member| {
             let reason = match &member.report {
                 None => "it does not answer".to_owned(),
                 Some(own) if own.formats[1] >= format => return None,
@@ -218,11 +226,7 @@ impl Overview {
                 }
                 Some(own) => format!("it runs {}, which does not know it", own.version),
             };
-            Some((member.id, reason))
-        });
-        (newest >= format).then(|| Upgrade {
-            format,
-            waits_for: waits_for.collect(),
+            Some((member, reason))
         })
     }
 }

@@ -2,8 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use hearth_state::FormatRules;
-
 use super::{MemberStatus, Overview};
 use crate::health_report::MemberView;
 use crate::quorum::Voters;
@@ -109,16 +107,6 @@ impl Overview {
     }
 
     fn zone_warnings(&self, zones: &[ZoneStatus]) -> Vec<String> {
-        if !FormatRules::of(self.format).stores_placement() {
-            // A new cluster gets there by itself, as soon as its seeds have joined.
-            let format = FormatRules::first_format(FormatRules::stores_placement);
-            let mut reports = self.members.iter().flat_map(|member| &member.report);
-            let is_held_back = reports.any(|own| own.formats[1] < format.into());
-            let warning =
-                || format!("zones have no effect until the cluster writes store format {format}");
-            return Vec::from_iter(is_held_back.then(warning));
-        }
-
         let mut warnings = typos(zones);
         // The zone of a node that is joining is not known before it answers.
         let unzoned =
@@ -216,7 +204,6 @@ mod tests {
     /// One letter for the zone of each node, in upper case if it is down. The first five vote.
     fn cluster(zones: &str) -> Overview {
         let mut overview = overview(zones.len() as u64, |_| ());
-        overview.format = hearth_base::formats::NEWEST;
         for (member, zone) in overview.members.iter_mut().zip(zones.chars()) {
             member.voter = member.id <= 5;
             member.zone = (zone != '-').then(|| zone.to_lowercase().to_string());
@@ -291,8 +278,6 @@ mod tests {
                 .unwrap()
                 .ends_with("no node is in zone B")
         );
-        overview.format = 4;
-        assert!(overview.zones_finding().unwrap().contains("store format 5"));
     }
 
     #[test]

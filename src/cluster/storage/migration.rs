@@ -1,4 +1,4 @@
-//! Migrates this node's store once the cluster writes a format that allows it: the tables move to segments, and the log gets a journal.
+//! Migrates a new store, or one of an earlier release, while the node serves: the tables move to segments, and the log gets a journal.
 //!
 //! A large store waits for its turn, so that the other nodes keep their speed. The turns are not needed for safety.
 
@@ -17,7 +17,7 @@ use crate::{Cluster, Overview};
 const INTERVAL: Duration = Duration::from_millis(250);
 /// A smaller store is migrated at once, and without a finding.
 const LARGE_STORE: u64 = 16 << 20;
-/// How long the other nodes may take to notice the new format, and how often a waiting node asks them again.
+/// How long the other nodes may take to begin waiting too, and how often a waiting node asks them again.
 const TURN_INTERVAL: Duration = Duration::from_secs(1);
 /// How often a node that lacks the space checks again.
 const SPACE_INTERVAL: Duration = Duration::from_secs(5);
@@ -59,7 +59,10 @@ impl Task for Migration {
                     .store(true, Ordering::Relaxed);
                 Ok(Next::Done)
             }
-            Ok(Next::Done) => self.start_journal().await,
+            Ok(Next::Done) => {
+                self.cluster.group.node().start_journal().await?;
+                Ok(Next::Done)
+            }
             next => Ok(next?),
         }
     }
@@ -71,9 +74,6 @@ impl Migration {
         let node = cluster.group.node().clone();
         if !node.has_old_layout() {
             return Ok(Next::Done);
-        }
-        if !cluster.views.load().rules().keeps_tables_in_segments() {
-            return Ok(Next::After(INTERVAL));
         }
 
         node.discard_migration().await?;
@@ -116,15 +116,6 @@ impl Migration {
                 Ok(Next::Idle)
             }
         }
-    }
-
-    async fn start_journal(&self) -> RunResult {
-        if !self.cluster.views.load().rules().has_log_journal() {
-            return Ok(Next::After(INTERVAL));
-        }
-
-        self.cluster.group.node().start_journal().await?;
-        Ok(Next::Done)
     }
 
     fn report(&self, what: &str) {

@@ -59,7 +59,6 @@ pub(crate) struct Storage {
 /// Why a request to a member has failed, for an operator.
 fn member_error(status: &Status) -> String {
     match status.code() {
-        Code::Unimplemented => "it runs an older release",
         Code::Internal => status.message(),
         _ => UNREACHABLE,
     }
@@ -78,7 +77,8 @@ impl Cluster {
             .ok_or(UNREACHABLE)
     }
 
-    /// Starts the background tasks of this module.
+    /// Starts the background tasks of this module. The format must be one that is served, because
+    /// the releases of older ones cannot read a migrated store.
     pub fn start_storage_tasks(&self) {
         self.start_migration();
         self.start_repair();

@@ -29,16 +29,13 @@ impl TimeRecorder {
         views: &Views,
     ) -> Result<(), RaftCallError> {
         let _writing = self.writing.lock().await;
-        let state = views.load_full();
-        if !state.rules().records_time() || group.leader() != Some(group.me()) || !group.has_lease()
-        {
+        if group.leader() != Some(group.me()) || !group.has_lease() {
             return Ok(());
         }
 
         let local = group.local_clocks();
         let now = group.cluster_clock().now(local);
-        let checkpoint = state.nodes.time_checkpoint();
-        drop(state);
+        let checkpoint = views.load().nodes.time_checkpoint();
 
         let previous = checkpoint.map(|checkpoint| checkpoint.at);
         let elapsed_ms = previous.map_or(0, |at| self.elapsed_since(at, local.monotonic));

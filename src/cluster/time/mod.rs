@@ -128,8 +128,7 @@ pub(crate) fn follow(group: &impl RaftMember, sent: LocalClocks, response: &Hear
     let own = group.cluster_clock().get(local);
 
     // A new leader may not have heard of the last agreement yet. It gets it from this node's next heartbeats.
-    // Releases before 0.7 state no basis, and take none.
-    if response.basis.is_some() && own.is_some_and(|own| own.basis > leaders.basis) {
+    if own.is_some_and(|own| own.basis > leaders.basis) {
         return;
     }
 

@@ -3,9 +3,6 @@
 use hearth_base::clock::{Basis, ClusterTime, Timestamp};
 use hearth_transport::cluster::{HeartbeatRequest, HeartbeatResponse, TimeBasis};
 
-/// Releases before 0.7 take the median of the clocks, which counts as the oldest agreement.
-const MEDIAN: Basis = Basis::Agreed { term: 0, round: 0 };
-
 /// The fields `time` and `basis` of either message.
 pub(crate) fn encode(known: Option<ClusterTime>) -> (Option<i64>, Option<TimeBasis>) {
     let fields = known.map(|ClusterTime { time, basis }| match basis {
@@ -23,10 +20,9 @@ pub(crate) fn encode(known: Option<ClusterTime>) -> (Option<i64>, Option<TimeBas
 }
 
 fn decode(time: Option<i64>, basis: Option<TimeBasis>) -> Option<ClusterTime> {
-    let basis = match basis {
-        None => MEDIAN,
-        Some(basis) if !basis.is_agreed => Basis::Provisional,
-        Some(TimeBasis { term, round, .. }) => Basis::Agreed { term, round },
+    let basis = match basis? {
+        basis if !basis.is_agreed => Basis::Provisional,
+        TimeBasis { term, round, .. } => Basis::Agreed { term, round },
     };
     let time = Timestamp(time?);
     Some(ClusterTime { time, basis })

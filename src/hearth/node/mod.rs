@@ -5,12 +5,12 @@ mod bootstrap;
 mod external_key;
 mod join;
 mod restore_access;
+mod waiting;
 
 use std::net::{IpAddr, SocketAddr};
 use std::os::unix::net::UnixListener;
 use std::path::Path;
 use std::sync::{Arc, Weak};
-use std::time::Duration;
 
 use api_ports::ApiPorts;
 pub use bootstrap::StartOptions;
@@ -18,7 +18,6 @@ use bootstrap::domain;
 use futures_util::future::LocalBoxFuture;
 use hearth_actors::{Actors, FatalError, Transitions, Views};
 use hearth_base::config::Config;
-use hearth_base::formats;
 use hearth_base::secrets::Secret;
 use hearth_base::worker::Workers;
 use hearth_cluster::{Cluster, Gauges, LocalNode, OpenraftGroup, Proposer, Reads};
@@ -32,14 +31,9 @@ use hearth_rest::server::Server;
 use hearth_rest::server::startup::StartupServer;
 use hearth_service::cluster::health::Readiness;
 use hearth_service::{Backend, ExternalKeys, Hasher, Service, ServiceError, UnlistedProxies};
-use hearth_state::State;
 use hearth_xmpp::{ListenError, Listeners, Xmpp, XmppError};
 pub(crate) use join::cluster_credentials;
 use tokio::task::JoinHandle;
-use tokio::time::sleep;
-
-/// How often a waiting node logs what it is waiting for.
-const WAIT_LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The name of the CLI's Unix socket in the data directory.
 pub(crate) const SOCKET: &str = "hearth.sock";
@@ -439,8 +433,8 @@ fn local_node(
     }
 }
 
-/// Creates the service layer on an initialized state. The cluster's first node writes that state,
-/// and every other node waits for it.
+/// Creates the service layer on an initialized state, in a format that is served. The cluster's
+/// first node writes that state, and every other node waits for it.
 async fn create_service(
     config: Config,
     options: StartOptions,
@@ -449,35 +443,19 @@ async fn create_service(
     (views, transitions): (Views, Transitions),
     external_keys: ExternalKeys,
 ) -> Result<Arc<Service>, StartError> {
-    let is_founder = raft.identity().node_id == hearth_raft::BOOTSTRAP_NODE_ID;
-    let waiting = Waiting {
-        raft,
-        cluster,
-        views: &views,
-    };
-    if !is_founder {
-        let advertised = config.cluster.advertised().unwrap_or_default();
-        let what = format!("log replication; the leader must be able to reach {advertised}");
-        waiting.until(domain::is_initialized, &what).await?;
-    }
-
-    let domain = domain::resolve(config.domain.as_ref(), &views.load())?;
-
     // A clustered node announces itself in the background, from `Cluster::start`.
     if config.cluster.listen.is_none() {
+        // A start with the wrong domain must not raise the format, which cannot be undone.
+        domain::resolve(config.domain.as_ref(), &views.load())?;
         cluster
             .announce_standalone()
             .await
             .map_err(|error| StartError::Bootstrap(format!("{error:?}")))?;
     }
 
-    // A new store has the oldest format, in which the log would get the API secret in clear text.
-    let is_new = is_founder && !domain::is_initialized(&views.load());
-    if is_new && config.cluster.newest_format() > formats::OLDEST {
-        let is_raised = |state: &State| state.nodes.format() > formats::OLDEST;
-        let what = "the other members to report their store formats";
-        waiting.until(is_raised, what).await?;
-    }
+    waiting::until_servable(&config, raft, cluster, &views).await?;
+    let domain = domain::resolve(config.domain.as_ref(), &views.load())?;
+    let is_new = !domain::is_initialized(&views.load());
 
     let backend = Backend {
         proposer: Proposer::new(cluster.group().clone(), views.clone()),
@@ -505,29 +483,6 @@ async fn create_service(
 
     let certificates = NodeCertificates::load(&backend.config, &backend.domain)?;
     Ok(Arc::new(Service::new(backend, certificates)?))
-}
-
-/// A starting node that needs log entries which it does not write itself.
-struct Waiting<'a> {
-    raft: &'a hearth_raft::Node,
-    cluster: &'a Cluster,
-    views: &'a Views,
-}
-
-impl Waiting<'_> {
-    async fn until(&self, is_done: impl Fn(&State) -> bool, what: &str) -> Result<(), StartError> {
-        let progress = self.raft.progress();
-        let mut applied = 0;
-        while !is_done(&self.views.load()) {
-            tokio::select! {
-                reason = self.raft.stopped() => return Err(StartError::Bootstrap(reason)),
-                reason = self.cluster.stopped() => return Err(StartError::Join(reason)),
-                () = progress.wait(applied + 1) => applied = progress.applied(),
-                () = sleep(WAIT_LOG_INTERVAL) => tracing::info!(applied, "waiting for {what}"),
-            }
-        }
-        Ok(())
-    }
 }
 
 /// Records a restore or a recovery in the log before anybody is served, so that no id of the lost

@@ -9,7 +9,8 @@ use hearth_service::properties::{API_ALLOWED_IPS, API_AUTH, API_ENABLED, API_SEC
 use hearth_service::{Caller, Service, ServiceError};
 use tokio::time::sleep;
 
-use super::{StartError, WAIT_LOG_INTERVAL};
+use super::StartError;
+use super::waiting::WAIT_LOG_INTERVAL;
 
 /// The actor and the channel recorded in the audit log. No account can have this name.
 const OPERATOR: &str = "the operator";

@@ -14,6 +14,7 @@ use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::config::Store;
+use hearth_state::encoding::keeps_tables_in_segments;
 use hearth_store::engine::{Engine, Keyspace, Op};
 use hearth_store::files::{FileRestorer, FileStore};
 use hearth_store::segments::FlushScope;
@@ -28,7 +29,6 @@ use crate::BOOTSTRAP_NODE_ID;
 use crate::data_dir::{DataDir, OpenError, STAGING_DIR, sync_with_ancestors};
 use crate::identity::{self, Identity, RewindCause};
 use crate::log_store::META_IDENTITY;
-use crate::storage::needs_segments;
 use crate::types::{LeaderId, LogId, Membership, SnapshotMeta, StoredMembership};
 
 /// Present on a new file system, which still counts as empty.
@@ -206,7 +206,8 @@ fn write(
     // A new store has its tables in sled. The format of the first record says whether they belong in segments.
     let mut records = records.peekable();
     let tables = Tables::new(Arc::clone(&data.reader));
-    if matches!(records.peek(), Some(Ok(Record::State { bytes, .. })) if needs_segments(bytes)) {
+    if matches!(records.peek(), Some(Ok(Record::State { bytes, .. })) if keeps_tables_in_segments(bytes))
+    {
         runtime.block_on(tables.migrate_if_empty(&data.writer))?;
     }
 

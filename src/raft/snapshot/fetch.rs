@@ -15,7 +15,7 @@ use hearth_transport::raft::{FetchSnapshotRequest, FetchSnapshotResponse};
 use hearth_transport::{Dialer, PeerName};
 use tokio::task::block_in_place;
 use tokio::time::timeout;
-use tonic::{Code, Status};
+use tonic::Status;
 
 use super::{SnapshotReceiver, SnapshotStore, StoredSnapshot};
 use crate::codec;
@@ -42,8 +42,6 @@ pub struct NeededSnapshot {
 /// Why a peer has not supplied a snapshot.
 #[derive(Debug, thiserror::Error)]
 pub enum FetchFailure {
-    #[error("its release cannot send a snapshot to a node that is starting")]
-    Unsupported,
     #[error("{0}")]
     Peer(String),
     #[error("its snapshot cannot be stored: {0}")]
@@ -95,7 +93,6 @@ impl NeededSnapshot {
 async fn in_time<T>(call: impl Future<Output = Result<T, Status>>) -> Result<T, FetchFailure> {
     match timeout(TIMEOUT, call).await {
         Ok(Ok(response)) => Ok(response),
-        Ok(Err(status)) if status.code() == Code::Unimplemented => Err(FetchFailure::Unsupported),
         Ok(Err(status)) => Err(FetchFailure::Peer(status.message().to_owned())),
         Err(_) => Err(FetchFailure::Peer("no answer in time".to_owned())),
     }

@@ -1,19 +1,13 @@
 //! Records a restore or a recovery, at the first start after it.
 
-use std::time::Duration;
-
 use hearth_base::addresses::ClientAddress;
-use hearth_base::clock::Timestamp;
 use hearth_raft::{Rewind, RewindCause};
 use hearth_state::nodes::Command as Nodes;
-use hearth_state::{Command, FormatRules, Refusal, jobs};
-use tokio::time::timeout;
+use hearth_state::{Command, Refusal, jobs};
 
 use super::BackupManager;
 use crate::backend::Request;
 use crate::{AuditText, Caller, ServiceError};
-
-const FORMAT_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl BackupManager {
     /// Writes the log entry after which no id of the lost history is issued, and stops the jobs of a restored cluster. Its
@@ -30,18 +24,8 @@ impl BackupManager {
 
         let (via, summary) = describe(rewind);
         let caller = Caller::new("the operator", ClientAddress::LOCALHOST, via);
-        let can_record = self.await_format().await;
         if rewind.cause == RewindCause::Restore {
-            // Without the record, this runs at every start, and must spare the jobs that have begun since.
-            let until = rewind.survived_until.filter(|_| !can_record);
-            self.stop_jobs(&caller, until).await?;
-        }
-
-        if !can_record {
-            tracing::warn!(
-                "the cluster writes an older store format, so new messages can get the ids of lost ones"
-            );
-            return Ok(());
+            self.stop_jobs(&caller).await?;
         }
 
         let record = || {
@@ -62,16 +46,12 @@ impl BackupManager {
     }
 
     /// Their remaining lines may hold the very mistake that the restore is meant to undo.
-    async fn stop_jobs(
-        &self,
-        caller: &Caller,
-        begun_until: Option<Timestamp>,
-    ) -> Result<(), ServiceError> {
+    async fn stop_jobs(&self, caller: &Caller) -> Result<(), ServiceError> {
         let backend = &self.backend;
         let state = backend.local();
 
         for (number, job) in state.jobs.iter() {
-            if job.is_finished() || begun_until.is_some_and(|until| until < job.begun) {
+            if job.is_finished() {
                 continue;
             }
 
@@ -86,24 +66,6 @@ impl BackupManager {
             backend.until_quorum::<(), _>(stop).await?;
         }
         Ok(())
-    }
-
-    /// Whether the cluster comes to write a format that records rewinds. The leader raises the format by itself, unless
-    /// `cluster.format` pins it or a node of an older release has already joined.
-    async fn await_format(&self) -> bool {
-        let backend = &self.backend;
-        let raised = async {
-            loop {
-                let state = backend.local();
-                if state.rules().records_rewinds() {
-                    break;
-                }
-                backend.wait_applied(state.index + 1).await;
-            }
-        };
-
-        let allowed = FormatRules::of(backend.config().cluster.newest_format());
-        allowed.records_rewinds() && timeout(FORMAT_TIMEOUT, raised).await.is_ok()
     }
 }
 

@@ -60,7 +60,7 @@ impl ClusterManager {
         let read = |node: NodeDiagnostics| {
             let fact = node.system.get(CERTIFICATES_FACT);
             fact.and_then(|json| serde_json::from_str::<ServedCertificates>(json).ok())
-                .ok_or(DiagnosticsError::Unsupported)
+                .ok_or_else(|| DiagnosticsError::Unavailable("it reports no certificates".into()))
         };
         let nodes = self.backend.cluster.diagnostics().await.into_iter();
         nodes.map(|(id, node)| (id, node.and_then(read))).collect()

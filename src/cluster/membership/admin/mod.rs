@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use hearth_actors::Views;
+use hearth_base::formats::OLDEST_SERVED;
 use hearth_base::ids::process;
 use hearth_base::jid::Domain;
 use hearth_raft::{MemberAddress, NodeId};
@@ -88,7 +89,7 @@ pub(crate) struct MembershipAdmin<G = OpenraftGroup> {
     views: Views,
     heartbeats: HeartbeatTable,
     change_lock: Arc<Mutex<()>>,
-    /// How many members must have joined before the store format is raised; 0 once they have.
+    /// How many members must have joined before the format is raised beyond [`OLDEST_SERVED`]; 0 once they have.
     awaited_members: Arc<AtomicUsize>,
 }
 
@@ -106,6 +107,10 @@ impl<G: RaftMember> MembershipAdmin<G> {
     /// See [`Cluster::await_members`](crate::Cluster::await_members).
     pub(crate) fn await_members(&self, members: usize) {
         self.awaited_members.store(members, Ordering::Relaxed);
+    }
+
+    pub(crate) fn awaits_members(&self) -> bool {
+        self.group.members().len() < self.awaited_members.load(Ordering::Relaxed)
     }
 
     /// Handles a join request. A refusal is returned as a response, since retrying does not help.
@@ -279,27 +284,17 @@ impl<G: RaftMember> MembershipAdmin<G> {
             .map_err(temporary)
     }
 
-    /// Raises the store format, unless a new member might not support it.
+    /// Raises the store format: to [`OLDEST_SERVED`] if a quorum supports that, and further only if every member does.
     pub(crate) async fn raise_format(
         &self,
         format: u8,
         domain: Option<Domain>,
     ) -> Result<(), AdminError> {
         let _guard = self.change_lock.lock().await;
-
-        let members = self.group.members();
-        if members.len() < self.awaited_members.load(Ordering::Relaxed) {
-            return Err(temporary("some seeds have not joined yet"));
-        }
-        self.awaited_members.store(0, Ordering::Relaxed);
-
-        let supports_format = |member: &GroupMember| {
-            self.heartbeats
-                .of(member.id)
-                .is_some_and(|heartbeat| heartbeat.newest_format() >= format)
-        };
-        if !members.iter().all(supports_format) {
-            return Err(temporary("some members do not support this store format"));
+        if format > OLDEST_SERVED {
+            self.check_all_support(format)?;
+        } else {
+            self.check_quorum_supports(format)?;
         }
 
         let payload = local_node::encode_raise(&self.group, &self.views, format, domain);
@@ -312,6 +307,39 @@ impl<G: RaftMember> MembershipAdmin<G> {
                 .map_err(|error| format!("{error:?}"))
         };
         self.with_timeout(written).await
+    }
+
+    fn check_all_support(&self, format: u8) -> Result<(), AdminError> {
+        if self.awaits_members() {
+            return Err(temporary("some seeds have not joined yet"));
+        }
+        self.awaited_members.store(0, Ordering::Relaxed);
+
+        // A member may have joined since the raise was planned.
+        let mut members = self.group.members().into_iter();
+        if !members.all(|member| self.supports(member.id, format)) {
+            return Err(temporary("some members do not support this store format"));
+        }
+        Ok(())
+    }
+
+    /// Committing the entry does not prove this: a voter acknowledges an entry before it tries to read it.
+    fn check_quorum_supports(&self, format: u8) -> Result<(), AdminError> {
+        let voter = |id| Voter {
+            is_working: self.supports(id, format) && self.is_self_or_responsive(id),
+            ..Voter::healthy(id, None)
+        };
+        if !Voters::from_iter(self.voters().into_iter().map(voter)).has_quorum_without(&[]) {
+            return Err(temporary(
+                "the voters that support this store format are no majority",
+            ));
+        }
+        Ok(())
+    }
+
+    fn supports(&self, id: NodeId, format: u8) -> bool {
+        let heartbeat = self.heartbeats.of(id);
+        heartbeat.is_some_and(|heartbeat| heartbeat.newest_format() >= format)
     }
 
     /// Completes a membership change that is in its joint configuration, unless the task that began

@@ -4,6 +4,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
+use hearth_base::formats::{NEWEST, OLDEST};
 use hearth_base::sync::Mutex;
 use hearth_raft::PeerAddresses;
 use hearth_transport::cluster::HeartbeatRequest;
@@ -226,26 +227,28 @@ fn newcomer() -> Applicant {
     Applicant {
         address: address(2),
         existing_identity: None,
-        format: 1,
+        format: OLDEST_SERVED,
         process: None,
     }
 }
 
-/// A mock group and its leader, whose own heartbeat says that it reads formats up to 2.
+/// A recent heartbeat of a node that reads formats up to `newest`.
+fn heartbeat(newest: u8) -> Heartbeat {
+    Heartbeat {
+        at: NOW,
+        applied: 0,
+        formats: (OLDEST, newest),
+        version: String::new(),
+        draining: false,
+        zone: None,
+    }
+}
+
+/// A mock group and its leader, which reads all formats.
 fn leader() -> (MockGroup, MembershipAdmin<MockGroup>) {
     let (group, heartbeats) = (MockGroup::new(), HeartbeatTable::default());
     heartbeats.leader_since(group.raft_status().term, Duration::ZERO);
-    heartbeats.record(
-        ME,
-        Heartbeat {
-            at: NOW,
-            applied: 0,
-            formats: (1, 2),
-            version: String::new(),
-            draining: false,
-            zone: None,
-        },
-    );
+    heartbeats.record(ME, heartbeat(NEWEST));
     (
         group.clone(),
         MembershipAdmin::new(group, Views::default(), heartbeats),
@@ -413,7 +416,7 @@ async fn another_process_cannot_take_the_address_of_a_live_member() {
 async fn the_format_is_not_raised_while_a_node_joins_that_cannot_read_it() {
     let (group, leader) = leader();
     let newcomer = newcomer();
-    let (joined, raised, ()) = tokio::join!(biased; leader.add_node(&newcomer), leader.raise_format(2, None), async { group.0.noop_permits.add_permits(1) });
+    let (joined, raised, ()) = tokio::join!(biased; leader.add_node(&newcomer), leader.raise_format(NEWEST, None), async { group.0.noop_permits.add_permits(1) });
     assert_eq!(joined, Ok(NOOP_INDEX));
     assert!(
         matches!(raised, Err(AdminError::Temporary(_))),
@@ -425,7 +428,26 @@ async fn the_format_is_not_raised_while_a_node_joins_that_cannot_read_it() {
 #[tokio::test]
 async fn a_format_that_all_members_read_is_raised() {
     let (group, leader) = leader();
-    assert_eq!(leader.raise_format(2, None).await, Ok(()));
+    assert_eq!(leader.raise_format(NEWEST, None).await, Ok(()));
+    assert_eq!(group.operations(), ["write"]);
+}
+
+#[tokio::test]
+async fn the_oldest_served_format_needs_a_quorum_that_reads_it() {
+    let (group, leader) = leader();
+    let voter = |id: NodeId| GroupMember {
+        id,
+        address: Some(address(id.into())),
+        voter: true,
+    };
+    group.0.listed.lock().extend([2, 3].map(voter));
+
+    leader.heartbeats.record(2, heartbeat(OLDEST_SERVED - 1));
+    assert!(leader.raise_format(OLDEST_SERVED, None).await.is_err());
+
+    leader.heartbeats.record(2, heartbeat(NEWEST));
+    assert!(leader.raise_format(NEWEST, None).await.is_err());
+    assert_eq!(leader.raise_format(OLDEST_SERVED, None).await, Ok(()));
     assert_eq!(group.operations(), ["write"]);
 }
 

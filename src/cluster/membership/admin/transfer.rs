@@ -144,8 +144,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
 
     /// Records the operator's choice, so that the new leader does not hand over to the senior member.
     async fn pin(&self, leader: NodeId) -> Result<(), AdminError> {
-        let is_supported = self.views.load().rules().stores_placement();
-        let Some(at) = self.group.address_of(leader).filter(|_| is_supported) else {
+        let Some(at) = self.group.address_of(leader) else {
             return Ok(());
         };
 

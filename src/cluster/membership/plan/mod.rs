@@ -3,14 +3,15 @@
 //!
 //! It is a pure function of the view and of earlier views, so it is tested without a cluster.
 
+mod format;
 mod leadership;
 mod placement;
 mod stability;
 
 use std::time::Duration;
 
+use hearth_base::formats;
 use hearth_raft::NodeId;
-use hearth_state::FormatRules;
 use hearth_state::nodes::Tolerance;
 use uuid::Uuid;
 
@@ -208,10 +209,6 @@ impl ClusterView {
         member.zone.is_some() && member.zone == self.leader_zone
     }
 
-    fn rules(&self) -> FormatRules {
-        FormatRules::of(self.format)
-    }
-
     /// The member that had this learner's address before. It has lost its data, and is down or soon
     /// will be.
     fn predecessor(&self, learner: &MemberView) -> Option<&MemberView> {
@@ -267,15 +264,25 @@ impl Planner {
         self.postponed.retain(|(_, until)| *until > view.now);
         self.stability.observe(view);
 
-        self.down(view)
+        let urgent = self
+            .down(view)
             .or_else(|| end_sessions(view))
-            .or_else(|| finish(view))
+            .or_else(|| finish(view));
+
+        // Everything else can wait until the cluster serves, and an older format may not be able to store it.
+        if view.format < formats::OLDEST_SERVED {
+            return urgent
+                .or_else(|| format::raise(view))
+                .or_else(|| self.promote(view));
+        }
+
+        urgent
             .or_else(|| placement::record_zone(view))
             .or_else(|| self.promote(view))
             .or_else(|| self.reseat(view))
             .or_else(|| self.remove_superseded(view))
             .or_else(|| self.remove(view))
-            .or_else(|| raise(view))
+            .or_else(|| format::raise(view))
             .or_else(|| placement::record_tolerance(view))
             .or_else(|| leadership::unpin(view))
             .or_else(|| {
@@ -380,20 +387,6 @@ fn end_sessions(view: &ClusterView) -> Option<Action> {
 /// A joint configuration needs two majorities, and blocks other changes.
 fn finish(view: &ClusterView) -> Option<Action> {
     (view.change == MembershipChange::Joint).then_some(Action::Finish)
-}
-
-/// The newest format that every member knows, once all of them have sent a heartbeat to this
-/// leader.
-fn raise(view: &ClusterView) -> Option<Action> {
-    let newest = view.members.iter().map(|member| {
-        let current = member
-            .heartbeat
-            .as_ref()
-            .filter(|heartbeat| heartbeat.at >= view.leader_since);
-        current.map(Heartbeat::newest_format)
-    });
-    let common = newest.collect::<Option<Vec<u8>>>()?.into_iter().min()?;
-    (common > view.format).then_some(Action::Raise(common))
 }
 
 #[cfg(test)]

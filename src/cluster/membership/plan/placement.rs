@@ -18,7 +18,7 @@ const MAX_ALTERNATIVES: usize = 3;
 
 /// Brings the stored zones in line with the members and their heartbeats.
 pub(super) fn record_zone(view: &ClusterView) -> Option<Action> {
-    if view.is_changing() || !view.rules().stores_placement() {
+    if view.is_changing() {
         return None;
     }
 
@@ -231,7 +231,7 @@ pub(super) fn demotions(view: &ClusterView, stability: &Stability) -> Vec<Action
 
 /// Records a tolerance that is better than any before.
 pub(super) fn record_tolerance(view: &ClusterView) -> Option<Action> {
-    if view.is_changing() || !view.rules().records_tolerance() {
+    if view.is_changing() {
         return None;
     }
 

@@ -1,3 +1,5 @@
+use hearth_base::formats::{NEWEST, OLDEST, OLDEST_SERVED};
+
 use super::*;
 
 pub(super) const SECOND: Duration = Duration::from_secs(1);
@@ -21,7 +23,7 @@ pub(super) fn view(voters: NodeId, learners: NodeId) -> ClusterView {
     let heartbeat = Heartbeat {
         at: SECOND * 200,
         applied: 1000,
-        formats: (1, 2),
+        formats: (OLDEST, NEWEST),
         version: "1".into(),
         draining: false,
         zone: None,
@@ -47,7 +49,7 @@ pub(super) fn view(voters: NodeId, learners: NodeId) -> ClusterView {
         orphaned: None,
         last_log: 1000,
         change: MembershipChange::None,
-        format: 2,
+        format: NEWEST,
         leader_zone: None,
         pinned_leader: None,
         stale_zone: None,
@@ -233,28 +235,55 @@ fn nodes_are_removed_only_if_configured_and_three_voters_stay() {
     }
 }
 
-#[test]
-fn a_format_is_raised_once_every_member_reads_it() {
-    let mut seen = view(3, 0);
-    seen.format = 1;
-    assert_eq!(planner().next_action(&seen), Some(Action::Raise(2)));
-    let heartbeat = |formats| Heartbeat {
-        at: SECOND * 200,
-        applied: 1000,
-        formats,
-        version: "1".into(),
-        draining: false,
-        zone: None,
+/// Three voters in this format. The third supports formats up to `third`; with `None` it has sent no heartbeat.
+fn upgrading(format: u8, third: Option<u8>) -> ClusterView {
+    let mut seen = ClusterView {
+        format,
+        ..view(3, 0)
     };
-    seen.members[2].heartbeat = Some(heartbeat((1, 1)));
-    assert_eq!(planner().next_action(&seen), None);
-    seen.members[2].heartbeat = None;
+    let heartbeat = &mut seen.members[2].heartbeat;
+    *heartbeat = heartbeat.take().zip(third).map(|(last, newest)| Heartbeat {
+        formats: (OLDEST, newest),
+        ..last
+    });
     seen.up.retain(|(node, _)| *node != uuid(3));
-    assert_eq!(
-        planner().next_action(&seen),
-        None,
-        "a member without a heartbeat may run an older release"
-    );
+    seen
+}
+
+#[test]
+fn a_format_that_is_served_is_raised_only_once_every_member_reads_the_next() {
+    let next = |third| planner().next_action(&upgrading(OLDEST_SERVED, third));
+    assert_eq!(next(Some(NEWEST)), Some(Action::Raise(NEWEST)));
+    assert_eq!(next(Some(OLDEST_SERVED)), None);
+    assert_eq!(next(None), None, "it may run the previous release");
+}
+
+#[test]
+fn a_format_that_is_not_served_waits_only_for_members_that_answer() {
+    let until_served = Some(Action::Raise(OLDEST_SERVED));
+    for format in OLDEST..OLDEST_SERVED {
+        let next = |third| planner().next_action(&upgrading(format, third));
+        assert_eq!(next(Some(NEWEST)), Some(Action::Raise(NEWEST)));
+        assert_eq!(next(Some(OLDEST_SERVED)), until_served);
+        assert_eq!(next(None), until_served);
+
+        let mut seen = upgrading(format, Some(OLDEST_SERVED - 1));
+        assert_eq!(planner().next_action(&seen), None, "an old release runs");
+        set_heartbeat_age(&mut seen, 3, 3);
+        assert_eq!(planner().next_action(&seen), until_served, "it has stopped");
+
+        let mut seen = upgrading(format, None);
+        seen.leader_since = seen.now - SECOND;
+        assert_eq!(planner().next_action(&seen), None, "it may yet answer");
+    }
+}
+
+#[test]
+fn nothing_is_recorded_in_a_format_that_is_not_served() {
+    let mut seen = upgrading(OLDEST, Some(OLDEST));
+    seen.stale_zone = Some(uuid(9));
+    seen.expected_tolerance = Tolerance::default();
+    assert_eq!(planner().next_action(&seen), None);
 }
 
 #[test]

@@ -15,7 +15,6 @@ impl Model {
     fn new(zones: &str) -> Self {
         let count = zones.len() as u64;
         let mut view = view(count.min(5), count.saturating_sub(5));
-        view.format = hearth_base::formats::NEWEST;
         let heartbeats = view
             .members
             .iter_mut()
@@ -219,13 +218,10 @@ fn nothing_is_rebalanced_while_a_voter_is_down() {
 }
 
 #[test]
-fn nothing_is_swapped_without_zones_or_before_their_format() {
-    let mut old = Model::new("aaabbc");
-    old.view.format = 4;
-    for mut model in [Model::new("------"), old] {
-        model.stop(5);
-        assert_eq!(model.run(11 * MINUTE), []);
-    }
+fn nothing_is_swapped_without_zones() {
+    let mut model = Model::new("------");
+    model.stop(5);
+    assert_eq!(model.run(11 * MINUTE), []);
 }
 
 #[test]

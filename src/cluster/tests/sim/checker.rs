@@ -1,10 +1,11 @@
 //! Watches everything that happens in a simulation, and reports broken invariants.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 use std::fmt::Display;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hearth_base::formats::OLDEST_SERVED;
 use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_state::nodes::Command as Nodes;
 use hearth_state::{Command, LogEntry, Outcome, Reply, RequestId, State, properties};
@@ -43,8 +44,10 @@ struct History {
     incarnations: Vec<(Uuid, u64)>,
     /// The node that has each Raft id.
     node_ids: BTreeMap<u64, Uuid>,
-    /// Hosts whose release reads only format 1.
-    old_hosts: BTreeSet<usize>,
+    /// The Raft id of the node on each host, and the newest format that its release reads.
+    releases: BTreeMap<usize, (u64, u8)>,
+    /// The voters of the last membership.
+    voters: Vec<u64>,
     /// Nodes that are being removed, with their hosts. They may be declared down while they serve,
     /// and need not read newer formats.
     leaving: BTreeMap<Uuid, usize>,
@@ -164,15 +167,15 @@ impl Checker {
         }
     }
 
-    /// Records whether the release on this host reads only format 1.
-    pub(crate) fn reads_only_1(&self, host: usize, only: bool) {
+    /// The node on this host runs a release that reads formats up to `newest`.
+    pub(crate) fn runs_release(&self, host: usize, node: u64, newest: u8) {
         let mut history = self.history();
-        history.trace(|| format!("{host} reads only format 1: {only}"));
-        if only {
-            history.old_hosts.insert(host)
-        } else {
-            history.old_hosts.remove(&host)
-        };
+        history.trace(|| format!("{host} reads formats up to {newest}"));
+        history.releases.insert(host, (node, newest));
+    }
+
+    pub(crate) fn wiped(&self, host: usize) {
+        self.history().releases.remove(&host);
     }
 
     /// The node of a host is about to be removed.
@@ -384,23 +387,20 @@ impl History {
 
     fn first_applied(&mut self, entry: &Entry, record: &Applied, state: &State) {
         let index = entry.log_id.index;
+        if let EntryPayload::Membership(membership) = &entry.payload {
+            self.voters = membership.voter_ids().collect();
+        }
         let EntryPayload::Normal(_) = &entry.payload else {
             return;
         };
-        if record.payload.first().is_some_and(|format| *format > 1) {
-            self.count("newer formats");
-            let old_hosts: Vec<_> = self
-                .old_hosts
-                .iter()
-                .filter(|host| !self.leaving.values().any(|left| left == *host))
-                .collect();
-            if !old_hosts.is_empty() {
-                self.report(format!(
-                    "a newer format is written at {index} while {old_hosts:?} cannot read it"
-                ));
-            }
+
+        let LogEntry {
+            format, proposal, ..
+        } = LogEntry::decode(&record.payload).unwrap();
+        if format > OLDEST_SERVED {
+            self.check_all_read(index, format);
         }
-        let proposal = LogEntry::decode(&record.payload).unwrap().proposal;
+
         let id = proposal.id.unwrap();
         let retry = self.executed.contains_key(&id);
         if retry {
@@ -424,10 +424,50 @@ impl History {
             (Command::Nodes(Nodes::Down { node, incarnation }), _) => {
                 self.down(index, id, (node, incarnation), &record.up)
             }
-            (Command::Nodes(Nodes::RaiseFormat(_)), _) => self.count("raises"),
+            (Command::Nodes(Nodes::RaiseFormat(format)), _) => self.raised(index, format),
             _ => {}
         }
         self.check_sessions(state);
+    }
+
+    /// The hosts whose release cannot read the format, with their Raft ids.
+    fn unable_to_read(&self, format: u8) -> impl Iterator<Item = (usize, u64)> {
+        let releases = self.releases.iter();
+        releases
+            .filter_map(move |(host, (node, newest))| (*newest < format).then_some((*host, *node)))
+    }
+
+    /// A format after the oldest served one locks out no member.
+    fn check_all_read(&mut self, index: u64, format: u8) {
+        self.count("newer formats");
+        let old_hosts: Vec<_> = self
+            .unable_to_read(format)
+            .map(|(host, _)| host)
+            .filter(|host| !self.leaving.values().any(|left| left == host))
+            .collect();
+        if !old_hosts.is_empty() {
+            self.report(format!(
+                "a newer format is written at {index} while {old_hosts:?} cannot read it"
+            ));
+        }
+    }
+
+    /// A raise ends in a format that is served, and locks out at most a minority of the voters.
+    fn raised(&mut self, index: u64, format: u8) {
+        self.count("raises");
+        if format < OLDEST_SERVED {
+            self.report(format!("format {format} at {index} is not served"));
+        }
+
+        let locked_out = self
+            .unable_to_read(format)
+            .filter(|(_, node)| self.voters.contains(node))
+            .count();
+        if locked_out * 2 >= self.voters.len() {
+            self.report(format!(
+                "no majority of the voters reads format {format} at {index}"
+            ));
+        }
     }
 
     fn up(&mut self, index: u64, node: Uuid, incarnation: u64) {

@@ -9,6 +9,7 @@
 //! maintenance  restarts nodes in turn            placement  checks voters and leader by zone
 //! promises     tries what the status promises    status     collects that status
 //! failover     times an election after a restart
+//! skipping     upgrades from a format that is not served
 //! clients      read and write meanwhile          checker    reports broken invariants
 //! world        hosts with their disks            server     a process with all the cluster code
 //! process      implements the traits of          machine    Raft's state machine
@@ -41,6 +42,7 @@ mod run;
 mod runtime;
 mod server;
 mod simulation;
+mod skipping;
 mod status;
 mod types;
 mod world;

@@ -15,7 +15,7 @@ use super::runtime::SimRuntime;
 use super::server::{Server, Setup};
 use super::types::now;
 use super::world::World;
-use super::{clocks, failover, maintenance, nemesis, operator, placement, promises};
+use super::{clocks, failover, maintenance, nemesis, operator, placement, promises, skipping};
 use crate::membership::plan::Timeouts;
 use crate::raft_group::{RaftClient, RaftMember};
 
@@ -25,7 +25,7 @@ const RECOVERY_TIMEOUT: Duration = Duration::from_secs(90);
 /// exponential backoff.
 const SENIOR_LEADER_TIMEOUT: Duration = Duration::from_secs(1200);
 
-/// Which nodes read only format 1, as an older release does.
+/// Which nodes run the previous release, or an earlier one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Formats {
     New,
@@ -35,6 +35,8 @@ pub(crate) enum Formats {
     AllOld,
     /// One of the first three, until it is upgraded, and one that joins later.
     OldJoins,
+    /// Like `AllOld`, but with the first release, whose format is not served.
+    AllUnserved,
 }
 
 /// Everything that a seed decides.
@@ -80,6 +82,7 @@ impl Plan {
             Formats::OneOld,
             Formats::AllOld,
             Formats::OldJoins,
+            Formats::AllUnserved,
         ]);
         // An old node that joins is never upgraded, so zones would have no effect.
         let has_zones = formats != Formats::OldJoins && rng.one_in(3);
@@ -101,9 +104,10 @@ impl Plan {
 
     fn newest(&self, host: usize) -> u8 {
         match self.formats {
-            Formats::AllOld if host < 3 => 1,
-            Formats::OneOld if host == 0 => 1,
-            Formats::OldJoins if host == 0 || host == 3 => 1,
+            Formats::AllOld if host < 3 => formats::OLDEST_SERVED,
+            Formats::OneOld if host == 0 => formats::OLDEST_SERVED,
+            Formats::OldJoins if host == 0 || host == 3 => formats::OLDEST_SERVED,
+            Formats::AllUnserved if host < 3 => formats::OLDEST,
             _ => formats::NEWEST,
         }
     }
@@ -126,6 +130,8 @@ pub(crate) enum Scenario {
     Promises,
     /// See [`failover`].
     Failover,
+    /// See [`skipping`].
+    Skipping,
 }
 
 /// Runs the simulation of this seed.
@@ -137,6 +143,7 @@ pub(crate) fn simulate(scenario: Scenario, seed: u64, traced: bool) -> Simulatio
         Scenario::Faults => runtime.block_on(run(rng, checker.clone())),
         Scenario::Promises => runtime.block_on(promises::run(rng, checker.clone())),
         Scenario::Failover => runtime.block_on(failover::run(rng, checker.clone())),
+        Scenario::Skipping => runtime.block_on(skipping::run(rng, checker.clone())),
     }
     let (violations, trace, counts) = checker.verdict();
     SimulationResult {
@@ -235,7 +242,7 @@ async fn form(world: &World, plan: &Plan) -> usize {
 
 /// Upgrades the old nodes one after another.
 async fn upgrade_old_nodes(world: World, plan: Plan) {
-    let old = (0..3).filter(|host| plan.newest(*host) == 1);
+    let old = (0..3).filter(|host| plan.newest(*host) < formats::NEWEST);
     for host in old {
         SimRuntime::sleep(world.rng.time(3_000..15_000)).await;
         world.upgrade(host, formats::NEWEST).await;
@@ -243,7 +250,7 @@ async fn upgrade_old_nodes(world: World, plan: Plan) {
 }
 
 /// Waits until every node is healthy again.
-async fn recover(world: &World, hosts: usize) {
+pub(super) async fn recover(world: &World, hosts: usize) {
     let until = now() + RECOVERY_TIMEOUT;
     loop {
         let Err(reason) = check_healthy(world, hosts) else {
@@ -325,7 +332,7 @@ fn check_healthy(world: &World, hosts: usize) -> Result<(), String> {
 
 /// Checks that every node serves reads, that all states are equal and, for some seeds, that the
 /// senior member becomes the leader.
-async fn settle(world: &World, client: &Client) {
+pub(super) async fn settle(world: &World, client: &Client) {
     if world.checker.has_violations() {
         return;
     }

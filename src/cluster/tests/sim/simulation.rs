@@ -146,6 +146,17 @@ fn failovers_of_hundreds_of_seeds() {
     simulate_selected_seeds(Scenario::Failover);
 }
 
+#[test]
+fn skipped_releases_of_a_few_seeds() {
+    simulate_seeds(Scenario::Skipping, 0, FEW_SEEDS);
+}
+
+#[test]
+#[ignore = "slow"]
+fn skipped_releases_of_hundreds_of_seeds() {
+    simulate_selected_seeds(Scenario::Skipping);
+}
+
 fn simulate_selected_seeds(scenario: Scenario) {
     if let Some(seed) = number("HEARTH_SIM_SEED") {
         let verdict = simulate(scenario, seed, true);
@@ -198,6 +209,7 @@ fn simulate_seeds(scenario: Scenario, first: u64, seeds: u64) {
         Scenario::Faults => &EXPECTED_EVENTS,
         Scenario::Promises => &EXPECTED_TRIALS,
         Scenario::Failover => &["campaigns"],
+        Scenario::Skipping => &["raises held back"],
     };
     let missing: Vec<_> = expected
         .iter()

@@ -107,7 +107,7 @@ impl World {
             host.clone()
         });
         self.checker.id_assigned(number, uuid);
-        self.checker.reads_only_1(host, newest == 1);
+        self.checker.runs_release(host, number, newest);
     }
 
     /// A host's address changes on every third start.
@@ -235,7 +235,7 @@ impl World {
         let _guard = self.starting.lock().await;
         self.crash(host);
         self.checker.trace(format!("{host} is wiped"));
-        self.checker.reads_only_1(host, false);
+        self.checker.wiped(host);
         let (disk, uuid) = (Disk::new(self.rng.fork()), self.rng.uuid());
         self.with(host, |host| {
             *host = Host {
@@ -257,7 +257,9 @@ impl World {
         self.crash(host);
 
         self.with(host, |host| host.newest = newest);
-        self.checker.reads_only_1(host, newest == 1);
+        if let Some(node) = self.hosts()[host].node {
+            self.checker.runs_release(host, node, newest);
+        }
         self.start(host).await;
     }
 }

@@ -130,10 +130,8 @@ async fn seed_properties(backend: &Backend, secret: &Secret) -> Result<(), Start
     };
 
     let mut seeds = properties::initial_properties(&backend.domain, &secret, &key);
-    if state.rules().lists_first_administrator() {
-        let admin = format!("{}@{}", stored::FIRST_ADMIN, backend.domain);
-        seeds.push((stored::ADMINS.into(), admin));
-    }
+    let admin = format!("{}@{}", stored::FIRST_ADMIN, backend.domain);
+    seeds.push((stored::ADMINS.into(), admin));
 
     propose(backend, Command::Properties(stored::Command::Seed(seeds))).await?;
     Ok(())

@@ -175,6 +175,12 @@ pub(crate) async fn open(
     let cluster = Cluster::new(group, views.clone(), pinned_snapshots, own);
     cluster.await_members(awaited_members);
 
+    // Nobody can join before the handlers are set.
+    if let Err(error) = cluster.raise_format_if_alone().await {
+        let _ = node.close().await; // the error below is the one to report
+        return Err(StartError::Bootstrap(format!("{error:?}")));
+    }
+
     rpc_server.set_handlers(&node, &cluster);
     cluster.start(&config.cluster, advertise).await;
     Ok(OpenedNode {
@@ -338,7 +344,7 @@ fn joining_node(config: &Config, uuid: Uuid, advertise: &str) -> JoiningNode {
 struct Formation {
     /// The identity that an existing cluster has assigned to this node.
     joined: Option<Identity>,
-    /// How many members a new cluster must have before it raises its store format.
+    /// How many members a new cluster must have before it writes the newest store format.
     awaited_members: usize,
 }
 

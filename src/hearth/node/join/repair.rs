@@ -7,10 +7,11 @@ use std::time::{Duration, Instant};
 use hearth_cluster::StartupWait;
 use hearth_cluster::history::{self, Event};
 use hearth_cluster::membership::bootstrap::JoiningNode;
-use hearth_raft::{FetchFailure, Identity, NeededSnapshot, OpenError, StoppedNode};
+use hearth_raft::{Identity, NeededSnapshot, OpenError, StoppedNode};
 use hearth_transport::Dialer;
 
-use crate::node::{StartError, WAIT_LOG_INTERVAL};
+use crate::node::StartError;
+use crate::node::waiting::WAIT_LOG_INTERVAL;
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -32,7 +33,8 @@ impl Repair<'_> {
             OpenError::SnapshotMissing { needed, reason, .. }
                 if self.other_seeds().next().is_some() =>
             {
-                self.fetch_snapshot(*needed, reason, &error).await
+                self.fetch_snapshot(*needed, reason).await;
+                Ok(())
             }
             _ => Err(self.rejoin(error).await),
         }
@@ -45,38 +47,21 @@ impl Repair<'_> {
             .filter(|seed| **seed != self.node.advertise)
     }
 
-    async fn fetch_snapshot(
-        &self,
-        needed: NeededSnapshot,
-        damage: &str,
-        error: &OpenError,
-    ) -> Result<(), StartError> {
+    async fn fetch_snapshot(&self, needed: NeededSnapshot, damage: &str) {
         self.wait.set(Some(AWAITS_SNAPSHOT));
 
         let mut last_logged = None;
         loop {
             let mut reasons = Vec::new();
-            let mut has_old_seed = false;
             for seed in self.other_seeds() {
                 match needed.fetch(self.dir, self.dialer, seed).await {
                     Ok(index) => {
                         let text = format!("Fetched the snapshot at entry {index} from {seed}");
                         record_repair(self.dir, damage, text);
                         self.wait.set(None);
-                        return Ok(());
+                        return;
                     }
-                    Err(failure) => {
-                        has_old_seed |= matches!(failure, FetchFailure::Unsupported);
-                        reasons.push(format!("{seed}: {failure}"));
-                    }
-                }
-            }
-
-            // A seed of an older release sends a snapshot only to a new member.
-            if has_old_seed {
-                match self.check_rejoin(error).await {
-                    Ok(()) => return Err(self.set_aside(error)),
-                    Err(reason) => reasons.push(format!("it cannot rejoin either: {reason}")),
+                    Err(failure) => reasons.push(format!("{seed}: {failure}")),
                 }
             }
 

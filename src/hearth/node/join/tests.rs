@@ -365,7 +365,7 @@ async fn relayed_messages_arrive_in_order_and_after_the_state_of_their_sender() 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_of_mixed_versions_writes_what_all_of_them_read() {
     // The first node founds the cluster, and must not reject the older one.
-    let mut nodes = start(&[0, 1, 0]).await;
+    let mut nodes = start(&[0, formats::OLDEST_SERVED, 0]).await;
     wait_until(|| {
         nodes[0]
             .0
@@ -382,7 +382,7 @@ async fn a_cluster_of_mixed_versions_writes_what_all_of_them_read() {
     };
     for (node, _) in &nodes {
         write(node, "old").await;
-        assert_eq!(node.views.load().nodes.format(), 1);
+        assert_eq!(node.views.load().nodes.format(), formats::OLDEST_SERVED);
     }
     let (old, dir) = nodes.remove(1);
     let listen = old

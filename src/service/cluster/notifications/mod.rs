@@ -241,11 +241,10 @@ impl Sender {
             return;
         }
         let overview = current.as_ref().unwrap_or(&due.overview);
-        let (mut alerts, repeated) = (self.undelivered(due), self.to_repeat(overview));
+        let (alerts, repeated) = (self.undelivered(due), self.to_repeat(overview));
         self.end_stale_repetitions(&repeated).await;
         let has_work = !alerts.is_empty() || !repeated.is_empty();
-        alerts.retain(|alert| overview.is_sender_of(self.medium, alert));
-        if alerts.is_empty() && !overview.is_announcer(self.medium) {
+        if !overview.is_announcer(self.medium) {
             self.failure
                 .take_if(|(at, _)| !has_work || at.elapsed() >= HANDOVER_TIME);
             return;
