@@ -178,13 +178,13 @@ mod tests {
             "mean": [0.001, 0.003, null],
             "max": [0.002, 0.5, null],
         });
-        let nodes = json!([{ "id": 2, "series": [series], "events": [] }]);
+        let nodes = json!([{ "id": 2, "name": "chat-2", "series": [series], "events": [] }]);
         let history =
             json!({ "startDate": 60_000, "endDate": 75_000, "stepSeconds": 5, "nodes": nodes });
         let row = json!({
             "series": "fsync_time",
             "node": 2,
-            "nodeName": "node 2",
+            "nodeName": "chat-2",
             "last": "3.00 ms",
             "mean": "2.00 ms",
             "max": "500.00 ms",
