@@ -255,12 +255,12 @@ def test_a_ban_replaces_the_other_affiliation_of_a_user(node):
 
 
 def test_an_edit_demotes_a_group_and_an_empty_value_allows_private_messages(node):
-    cli_output(node, "group", "create", "Sales")
-    cli_output(node, "room", "create", "deals", "--owner=admin", "--owner-group=Sales", "--allow-pm=none")
-    cli_output(node, "room", "edit", "deals", "--member-group=Sales", "--allow-pm", "")
+    cli_output(node, "group", "create", "Dealers")
+    cli_output(node, "room", "create", "deals", "--owner=admin", "--owner-group=Dealers", "--allow-pm=none")
+    cli_output(node, "room", "edit", "deals", "--member-group=Dealers", "--allow-pm", "")
 
     room = node.api("GET", "/chatrooms/deals").json()
-    assert (room["ownerGroups"], room["memberGroups"], room["allowPM"]) == ([], ["Sales"], "anyone")
+    assert (room["ownerGroups"], room["memberGroups"], room["allowPM"]) == ([], ["Dealers"], "anyone")
 
 
 def test_a_name_that_another_list_keeps_gets_a_warning(node):
