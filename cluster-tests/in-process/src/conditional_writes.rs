@@ -1,11 +1,10 @@
-//! `If-Match` and the console's forms, for the resources that have a version since format 5.
+//! `If-Match` and the console's forms, for the resources that `rest::conditional_requests` does not cover.
 
 use std::net::TcpListener;
 use std::thread;
 
 use cluster_tests::Response;
 use cluster_tests::browser::form;
-use hearth_base::formats::NEWEST;
 use serde_json::{Value, json};
 
 use crate::harness::{Api, Checked, DOMAIN, TestNode, eventually};
@@ -13,10 +12,8 @@ use crate::harness::{Api, Checked, DOMAIN, TestNode, eventually};
 const STALE: (u16, &str) = (412, "PreconditionFailedException");
 const RULES: &str = "/communication-rules";
 
-fn start(format: u8) -> TestNode {
-    TestNode::configured(&format!(
-        "[cluster]\nformat = {format}\n[webhooks]\nallow = ['127.0.0.1']"
-    ))
+fn start() -> TestNode {
+    TestNode::configured("[webhooks]\nallow = ['127.0.0.1']")
 }
 
 fn tag(api: &Api, path: &str) -> String {
@@ -128,7 +125,7 @@ fn resources(node: &TestNode, receiver: &TcpListener) -> Vec<Resource> {
 
 #[test]
 fn only_one_edit_succeeds_with_each_tag() {
-    let node = start(5);
+    let node = start();
     let receiver = TcpListener::bind("127.0.0.1:0").unwrap();
     for (key, resource) in resources(&node, &receiver).iter().enumerate() {
         let path = &resource.edit_path;
@@ -156,26 +153,8 @@ fn only_one_edit_succeeds_with_each_tag() {
 }
 
 #[test]
-fn an_older_format_refuses_the_precondition() {
-    let node = start(4);
-    let receiver = TcpListener::bind("127.0.0.1:0").unwrap();
-    for resource in resources(&node, &receiver) {
-        resource.edit(&resource.api, 0).ok();
-        assert!(!resource.tag().contains('.'), "{}", resource.path);
-        let audit_log = || node.openfire().get("/logs/security").ok();
-        let before = audit_log();
-        let error = resource
-            .edit(&resource.if_match(&resource.tag()), 1)
-            .with_status(503);
-        assert!(error.to_string().contains("format 5"), "{error}");
-        assert!(error.to_string().contains("If-Match"), "{error}");
-        assert_eq!(audit_log(), before, "{}", resource.path);
-    }
-}
-
-#[test]
 fn the_delivery_status_is_not_part_of_a_webhooks_version() {
-    let node = start(5);
+    let node = start();
     // It closes the connection, so that the delivery fails.
     let receiver = TcpListener::bind("127.0.0.1:0").unwrap();
     let settings = json!({"url": format!("https://{}/", receiver.local_addr().unwrap())});
@@ -190,56 +169,54 @@ fn the_delivery_status_is_not_part_of_a_webhooks_version() {
 
 #[test]
 fn the_console_saves_a_form_only_if_it_is_current() {
-    for format in [4, NEWEST] {
-        let node = start(format);
-        let (room, user) = (node.create_room("admin"), node.account());
-        node.api()
-            .put(&format!("/bookmarks/{room}"), json!({"everyone": true}))
-            .ok();
-        node.api()
-            .post("/components", json!({"name": "irc", "secret": "first"}))
-            .ok();
-        let bookmark = format!("room={room}&everyone=on&title=");
-        let rule = "action=deny&from-kind=guests&to-kind=anyone&position=1&description=";
-        let permissions = "scope=users:read&addresses=10.0.0.";
-        for (page, action, fields) in [
-            (format!("bookmarks?do=edit&room={room}"), "edit", &*bookmark),
-            ("rules?do=add".into(), "add", rule),
-            (
-                format!("component-secret?name=irc.{DOMAIN}"),
-                "set-secret",
-                "secret=",
-            ),
-            (
-                format!("user?name={user}&tab=rights"),
-                "entrust",
-                permissions,
-            ),
-        ] {
-            let mut browser = node.console();
-            let [first, second] = [(); 2].map(|()| browser.page(&page));
-            // The number completes the last field.
-            let mut submit = |shown: &str, number: usize, status: u16| {
-                let ((to, hidden), typed) = (form(shown, action), format!("{fields}{number}"));
-                let hidden = hidden.iter().map(|(name, value)| (&**name, &**value));
-                let typed = typed.split('&').filter_map(|field| field.split_once('='));
-                let response = browser.send(&to, &Vec::from_iter(typed.chain(hidden)));
-                assert_eq!(response.status, status, "{page}: {}", response.text());
-                response.text()
-            };
-            submit(&first, 1, 303);
-            // A resubmission is not a conflict.
-            submit(&first, 1, 303);
-            let conflict = submit(&second, 2, 409);
-            assert!(conflict.contains("Someone else has changed"), "{conflict}");
-            submit(&conflict, 2, 303);
-        }
+    let node = start();
+    let (room, user) = (node.create_room("admin"), node.account());
+    node.api()
+        .put(&format!("/bookmarks/{room}"), json!({"everyone": true}))
+        .ok();
+    node.api()
+        .post("/components", json!({"name": "irc", "secret": "first"}))
+        .ok();
+    let bookmark = format!("room={room}&everyone=on&title=");
+    let rule = "action=deny&from-kind=guests&to-kind=anyone&position=1&description=";
+    let permissions = "scope=users:read&addresses=10.0.0.";
+    for (page, action, fields) in [
+        (format!("bookmarks?do=edit&room={room}"), "edit", &*bookmark),
+        ("rules?do=add".into(), "add", rule),
+        (
+            format!("component-secret?name=irc.{DOMAIN}"),
+            "set-secret",
+            "secret=",
+        ),
+        (
+            format!("user?name={user}&tab=rights"),
+            "entrust",
+            permissions,
+        ),
+    ] {
+        let mut browser = node.console();
+        let [first, second] = [(); 2].map(|()| browser.page(&page));
+        // The number completes the last field.
+        let mut submit = |shown: &str, number: usize, status: u16| {
+            let ((to, hidden), typed) = (form(shown, action), format!("{fields}{number}"));
+            let hidden = hidden.iter().map(|(name, value)| (&**name, &**value));
+            let typed = typed.split('&').filter_map(|field| field.split_once('='));
+            let response = browser.send(&to, &Vec::from_iter(typed.chain(hidden)));
+            assert_eq!(response.status, status, "{page}: {}", response.text());
+            response.text()
+        };
+        submit(&first, 1, 303);
+        // A resubmission is not a conflict.
+        submit(&first, 1, 303);
+        let conflict = submit(&second, 2, 409);
+        assert!(conflict.contains("Someone else has changed"), "{conflict}");
+        submit(&conflict, 2, 303);
     }
 }
 
 #[test]
 fn one_of_several_simultaneous_console_edits_is_saved() {
-    let node = start(5);
+    let node = start();
     let room = node.create_room("admin");
     node.api()
         .put(&format!("/bookmarks/{room}"), json!({"everyone": true}))
@@ -263,32 +240,25 @@ fn one_of_several_simultaneous_console_edits_is_saved() {
 }
 
 #[test]
-fn a_users_version_covers_the_role_and_the_lockout_from_format_5() {
-    for format in [4, NEWEST] {
-        let node = start(format);
-        let name = node.account();
-        let (rights, lockout) = (format!("/users/{name}/rights"), format!("/lockouts/{name}"));
-        for (api, method, path, body) in [
-            (node.api(), "PUT", &rights, json!({"administrator": true})),
-            (node.openfire(), "POST", &lockout, json!({})),
-            (node.api(), "DELETE", &rights, json!({})),
-            (node.openfire(), "DELETE", &lockout, json!({})),
-        ] {
-            let api = api.header("If-Match", &tag(&node.api(), &format!("/users/{name}")));
-            api.call(method, path, body.clone()).ok();
-            let again = api.call(method, path, body);
-            if format == 4 {
-                again.ok();
-            } else {
-                again.fails(STALE);
-            }
-        }
+fn a_users_version_covers_the_role_and_the_lockout() {
+    let node = start();
+    let name = node.account();
+    let (rights, lockout) = (format!("/users/{name}/rights"), format!("/lockouts/{name}"));
+    for (api, method, path, body) in [
+        (node.api(), "PUT", &rights, json!({"administrator": true})),
+        (node.openfire(), "POST", &lockout, json!({})),
+        (node.api(), "DELETE", &rights, json!({})),
+        (node.openfire(), "DELETE", &lockout, json!({})),
+    ] {
+        let api = api.header("If-Match", &tag(&node.api(), &format!("/users/{name}")));
+        api.call(method, path, body.clone()).ok();
+        api.call(method, path, body).fails(STALE);
     }
 }
 
 #[test]
 fn the_tag_of_a_missing_certificate_allows_one_installation() {
-    let node = start(5);
+    let node = start();
     let new = rcgen::generate_simple_self_signed([DOMAIN.to_owned()]).unwrap();
     let body = json!({"chain": new.cert.pem(), "key": new.signing_key.serialize_pem()});
     let api = node
@@ -300,7 +270,7 @@ fn the_tag_of_a_missing_certificate_allows_one_installation() {
 
 #[test]
 fn the_console_shows_a_rule_before_replacing_it() {
-    let node = start(5);
+    let node = start();
     let (api, mut browser) = (node.api(), node.console());
     let path = "/federation/domains/peer.example";
     api.put(path, json!({"policy": "push"})).ok();

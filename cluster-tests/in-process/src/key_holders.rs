@@ -94,13 +94,3 @@ fn a_key_keeps_its_holder_and_also_depends_on_a_delegate_who_rotates_it() {
     node.api().delete("/users/other/rights").ok();
     assert!(!works(&node, rotated["key"].str()));
 }
-
-#[test]
-fn a_takeover_works_before_the_upgrade_is_finished() {
-    let node = TestNode::configured("[cluster]\nformat = 5");
-    let secret = create_key(&delegate(&node, "mira"));
-    node.openfire().post("/lockouts/mira", Value::Null).ok();
-
-    node.api().post("/keys/portal/takeover", Value::Null).ok();
-    assert!(works(&node, &secret));
-}

@@ -492,22 +492,6 @@ fn limits_that_cannot_be_enforced_are_refused() {
 }
 
 #[test]
-fn limits_are_refused_while_the_cluster_writes_format_5() {
-    let node = TestNode::configured("[cluster]\nformat = 5");
-    let name = node.account();
-    for limits in [
-        json!({"expires": end_of_term()}),
-        json!({"addresses": [HERE]}),
-    ] {
-        let error = grant(&node, &name, limits).with_status(503);
-        assert!(error["message"].str().contains("format 6"), "{error}");
-    }
-    assert_eq!(listed(&node, &name), None);
-
-    grant(&node, &name, json!({})).ok();
-}
-
-#[test]
 fn a_limited_administrator_cannot_read_the_secrets() {
     let node = start();
     let limits = json!({"expires": end_of_term()});

@@ -9,10 +9,9 @@ use crate::harness::{Api, Checked, Element, Json, TestNode, iq, jid};
 
 const ADMIN_GROUP: &str = "provider.group.groupBasedAdminProvider.groupName";
 const LOCKOUT: (u16, &str) = (409, "AdminLockoutException");
-const BOTH_FORMATS: [&str; 2] = ["", "[cluster]\nformat = 6"];
 
-fn company(config: &str) -> TestNode {
-    let node = TestNode::configured(config);
+fn company() -> TestNode {
+    let node = TestNode::start();
     for name in ["ann", "bob"] {
         node.create_user(name);
     }
@@ -65,42 +64,40 @@ fn last_audited(node: &TestNode, count: usize) -> Vec<String> {
 
 #[test]
 fn the_diff_the_dry_run_and_the_change_report_the_same_consequences() {
-    for config in BOTH_FORMATS {
-        let node = company(config);
-        let manifest = json!({"groups": {"Sales": null}});
+    let node = company();
+    let manifest = json!({"groups": {"Sales": null}});
 
-        let diff = node.api().post("/manifest/diff", manifest.clone()).ok();
-        let dry_run = node
-            .api()
-            .query("dryRun", true)
-            .post("/manifest", manifest.clone())
-            .ok();
-        assert_eq!(dry_run, diff);
-        assert_eq!(node.api().post("/manifest", manifest).ok(), diff);
+    let diff = node.api().post("/manifest/diff", manifest.clone()).ok();
+    let dry_run = node
+        .api()
+        .query("dryRun", true)
+        .post("/manifest", manifest.clone())
+        .ok();
+    assert_eq!(dry_run, diff);
+    assert_eq!(node.api().post("/manifest", manifest).ok(), diff);
 
-        let expected = [
-            "delete groups Sales",
-            "update rooms deals",
-            "update bookmarks deals",
-            "update rules group:Sales to anyone",
-        ];
-        assert_eq!(changes(&diff), expected);
-        assert_eq!(diff["changes"][1]["consequence"], true);
-        assert_eq!(
-            diff["changes"][1]["fields"][0],
-            json!({"path": ["affiliations", "admin"], "old": null, "new": "owner", "secret": false})
-        );
-        assert!(
-            diff["warnings"][0]["message"]
-                .str()
-                .contains("has no effect")
-        );
-    }
+    let expected = [
+        "delete groups Sales",
+        "update rooms deals",
+        "update bookmarks deals",
+        "update rules group:Sales to anyone",
+    ];
+    assert_eq!(changes(&diff), expected);
+    assert_eq!(diff["changes"][1]["consequence"], true);
+    assert_eq!(
+        diff["changes"][1]["fields"][0],
+        json!({"path": ["affiliations", "admin"], "old": null, "new": "owner", "secret": false})
+    );
+    assert!(
+        diff["warnings"][0]["message"]
+            .str()
+            .contains("has no effect")
+    );
 }
 
 #[test]
 fn a_refusal_by_the_state_machine_undoes_the_commands_before_it() {
-    let node = company("");
+    let node = company();
     let (_, secret) = node.create_key(&["groups:write", "rooms:write"]);
     let audited = last_audited(&node, 1);
 
@@ -120,34 +117,29 @@ fn a_refusal_by_the_state_machine_undoes_the_commands_before_it() {
 
 #[test]
 fn each_item_has_its_audit_entry_and_event_and_a_retry_has_none() {
-    for config in BOTH_FORMATS {
-        let node = company(config);
-        let position = node.api().get("/changes").ok()["next"].str().to_owned();
-        let api = node.api().header("Idempotency-Key", "one");
-        let manifest = json!({"groups": {"New": {}}, "rooms": {"deals": {"subject": "May"}}});
+    let node = company();
+    let position = node.api().get("/changes").ok()["next"].str().to_owned();
+    let api = node.api().header("Idempotency-Key", "one");
+    let manifest = json!({"groups": {"New": {}}, "rooms": {"deals": {"subject": "May"}}});
 
-        assert_eq!(
-            api.post("/manifest", manifest.clone()).ok()["atomic"],
-            config.is_empty()
-        );
-        assert_eq!(
-            last_audited(&node, 2),
-            ["created new group New", "updated MUC room deals"]
-        );
-        let events = node.api().query("after", position).get("/changes").ok();
-        assert_eq!(events["events"].items().len(), 2);
+    assert_eq!(api.post("/manifest", manifest.clone()).ok()["atomic"], true);
+    assert_eq!(
+        last_audited(&node, 2),
+        ["created new group New", "updated MUC room deals"]
+    );
+    let events = node.api().query("after", position).get("/changes").ok();
+    assert_eq!(events["events"].items().len(), 2);
 
-        node.api().delete("/groups/New").ok();
-        assert_eq!(api.post("/manifest", manifest).ok()["replayed"], true);
-        node.api().get("/groups/New").with_status(404);
-        api.post("/manifest", json!({"groups": {}}))
-            .with_status(422);
-    }
+    node.api().delete("/groups/New").ok();
+    assert_eq!(api.post("/manifest", manifest).ok()["replayed"], true);
+    node.api().get("/groups/New").with_status(404);
+    api.post("/manifest", json!({"groups": {}}))
+        .with_status(422);
 }
 
 #[test]
 fn a_reader_sees_a_count_of_what_it_may_not_read_and_cannot_confirm_a_secret() {
-    let node = company("");
+    let node = company();
     let (_, secret) = node.create_key(&["groups:read"]);
     let reader = node.api().key(&secret);
 
@@ -202,7 +194,7 @@ fn each_kind_needs_its_read_scope() {
 
 #[test]
 fn an_unchanged_item_needs_no_permission_to_write() {
-    let node = company("");
+    let node = company();
     let (_, secret) = node.create_key(&["groups:write", "properties:read"]);
 
     let manifest = json!({
@@ -216,63 +208,59 @@ fn an_unchanged_item_needs_no_permission_to_write() {
 
 #[test]
 fn an_administrator_who_renames_their_group_keeps_their_role_and_their_console_login() {
-    for config in BOTH_FORMATS {
-        let node = company(config);
-        let mut console = node.browser();
-        console.log_in("bob", PASSWORD).assert_status(303);
+    let node = company();
+    let mut console = node.browser();
+    console.log_in("bob", PASSWORD).assert_status(303);
 
-        let manifest = json!({"groups": {"Admins": null, "Root": {"members": {"bob": "member"}}}, "properties": {ADMIN_GROUP: "Root"}});
-        assert_eq!(
-            as_bob(&node).post("/manifest", manifest).ok()["lockout"],
-            Value::Null
-        );
+    let manifest = json!({"groups": {"Admins": null, "Root": {"members": {"bob": "member"}}}, "properties": {ADMIN_GROUP: "Root"}});
+    assert_eq!(
+        as_bob(&node).post("/manifest", manifest).ok()["lockout"],
+        Value::Null
+    );
 
-        let manifest = json!({"groups": {"Root": {"members": {"bob": null}}, "Sales": {"members": {"bob": "member"}}}, "properties": {ADMIN_GROUP: "Sales"}});
-        as_bob(&node).post("/manifest", manifest).ok();
-        assert_eq!(console.open("groups").status, 200);
-    }
+    let manifest = json!({"groups": {"Root": {"members": {"bob": null}}, "Sales": {"members": {"bob": "member"}}}, "properties": {ADMIN_GROUP: "Sales"}});
+    as_bob(&node).post("/manifest", manifest).ok();
+    assert_eq!(console.open("groups").status, 200);
 }
 
 #[test]
 fn a_lockout_needs_a_confirmation() {
-    for config in BOTH_FORMATS {
-        let node = company(config);
-        let leave = json!({"groups": {"New": {}, "Admins": {"members": {"bob": null}}}});
-        let dismiss = json!({"groups": {"Admins": {"members": {"bob": null}}}, "properties": {"admin.authorizedJIDs": ""}});
+    let node = company();
+    let leave = json!({"groups": {"New": {}, "Admins": {"members": {"bob": null}}}});
+    let dismiss = json!({"groups": {"Admins": {"members": {"bob": null}}}, "properties": {"admin.authorizedJIDs": ""}});
 
-        as_bob(&node)
-            .post("/manifest", leave.clone())
-            .fails(LOCKOUT);
-        as_bob(&node)
-            .query("dryRun", true)
-            .post("/manifest", leave.clone())
-            .fails(LOCKOUT);
-        node.api().post("/manifest", dismiss.clone()).fails(LOCKOUT);
-        node.api().get("/groups/New").with_status(404);
-        assert_eq!(
-            node.api().post("/manifest/diff", dismiss).ok()["lockout"],
-            "everybody"
-        );
+    as_bob(&node)
+        .post("/manifest", leave.clone())
+        .fails(LOCKOUT);
+    as_bob(&node)
+        .query("dryRun", true)
+        .post("/manifest", leave.clone())
+        .fails(LOCKOUT);
+    node.api().post("/manifest", dismiss.clone()).fails(LOCKOUT);
+    node.api().get("/groups/New").with_status(404);
+    assert_eq!(
+        node.api().post("/manifest/diff", dismiss).ok()["lockout"],
+        "everybody"
+    );
 
-        let patch = json!({"members": {"bob": null}});
-        let error = as_bob(&node).patch("/groups/Admins", patch).fails(LOCKOUT);
-        assert!(
-            error["message"]
-                .str()
-                .contains("your own administrative access")
-        );
+    let patch = json!({"members": {"bob": null}});
+    let error = as_bob(&node).patch("/groups/Admins", patch).fails(LOCKOUT);
+    assert!(
+        error["message"]
+            .str()
+            .contains("your own administrative access")
+    );
 
-        let report = as_bob(&node)
-            .query("confirmLockout", true)
-            .post("/manifest", leave)
-            .ok();
-        assert_eq!(report["lockout"], "caller");
-    }
+    let report = as_bob(&node)
+        .query("confirmLockout", true)
+        .post("/manifest", leave)
+        .ok();
+    assert_eq!(report["lockout"], "caller");
 }
 
 #[test]
 fn settings_that_shut_the_caller_out_of_the_api_need_a_confirmation() {
-    let node = company("");
+    let node = company();
 
     for (key, value) in [
         ("plugin.restapi.allowedIPs", "192.0.2.1"),
@@ -289,7 +277,7 @@ fn settings_that_shut_the_caller_out_of_the_api_need_a_confirmation() {
 
 #[test]
 fn likely_mistakes_get_a_warning() {
-    let node = company("");
+    let node = company();
 
     for (manifest, expected) in [
         (json!({"rooms": {"deal": null}}), r#"did you mean "deals"?"#),
@@ -313,7 +301,7 @@ fn likely_mistakes_get_a_warning() {
 
 #[test]
 fn a_manifest_that_contradicts_itself_is_refused() {
-    let node = company("");
+    let node = company();
 
     let affiliations = json!({jid("ann"): "outcast", "ann@staging.example": "member"});
     let collision =
@@ -328,7 +316,7 @@ fn a_manifest_that_contradicts_itself_is_refused() {
 
 #[test]
 fn the_console_asks_before_a_lockout() {
-    let node = company("");
+    let node = company();
     let mut console = node.browser();
     console.log_in("bob", PASSWORD).assert_status(303);
 
@@ -347,39 +335,8 @@ fn the_console_asks_before_a_lockout() {
 }
 
 #[test]
-fn a_split_change_restricts_first_and_takes_the_callers_role_last() {
-    let node = company("[cluster]\nformat = 6");
-    let setup = json!({"groups": {"Banned": {"members": {"eve": "member"}}}, "rooms": {"deals": {"groupAffiliations": {"Banned": "outcast"}}}});
-    node.api().post("/manifest", setup).ok();
-
-    let manifest = json!({
-        "groups": {
-            "Admins": {"members": {"bob": null}},
-            "Banned": {"members": {"eve": null}},
-            "Sales": {"members": {"ann": null, "intern": "member"}},
-            "Board": {"members": {"ann": "member"}},
-        },
-        "rooms": {"deals": {"groupAffiliations": {"Sales": null, "Board": "owner"}}},
-    });
-    as_bob(&node)
-        .query("confirmLockout", true)
-        .post("/manifest", manifest)
-        .ok();
-
-    let expected = [
-        "created new group Board",
-        "edited group Sales",
-        "updated MUC room deals",
-        "edited group Banned",
-        "edited group Sales",
-        "edited group Admins",
-    ];
-    assert_eq!(last_audited(&node, expected.len()), expected);
-}
-
-#[test]
 fn a_manifest_cannot_declare_what_its_deletions_undo() {
-    let node = company("");
+    let node = company();
 
     for manifest in [
         json!({"groups": {"Sales": null}, "rooms": {"deals": {"groupAffiliations": {"Sales": "owner"}}}}),
@@ -394,7 +351,7 @@ fn a_manifest_cannot_declare_what_its_deletions_undo() {
 
 #[test]
 fn pruning_shows_the_default_of_a_property_and_keeps_a_retention() {
-    let node = company("");
+    let node = company();
 
     let diff = node
         .api()
@@ -407,7 +364,7 @@ fn pruning_shows_the_default_of_a_property_and_keeps_a_retention() {
 
 #[test]
 fn the_local_addresses_of_another_cluster_get_this_domain() {
-    let node = company("");
+    let node = company();
     let manifest = json!({
         "domain": "staging.example",
         "services": {"teams": {}},
@@ -442,7 +399,7 @@ fn the_local_addresses_of_another_cluster_get_this_domain() {
 
 #[test]
 fn edited_rules_keep_their_ids() {
-    let node = company("");
+    let node = company();
     let rules = || node.api().get("/communication-rules").ok()["rules"].take();
     let id = rules()[0]["id"].clone();
 

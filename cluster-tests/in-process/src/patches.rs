@@ -19,8 +19,8 @@ struct Items {
 }
 
 impl Items {
-    fn new(config: &str) -> Self {
-        let node = TestNode::configured(&format!("{config}\n[webhooks]\nallow = ['127.0.0.1']"));
+    fn new() -> Self {
+        let node = TestNode::configured("[webhooks]\nallow = ['127.0.0.1']");
         let api = node.api();
         let create = api.clone().header("If-None-Match", "*");
 
@@ -144,36 +144,34 @@ impl Items {
 
 #[test]
 fn a_patch_changes_only_what_it_names() {
-    for config in ["", "[cluster]\nformat = 5"] {
-        let items = Items::new(config);
+    let items = Items::new();
 
-        for (path, patch, changed) in items.edits() {
-            let before = items.read(path);
-            items
-                .api
-                .clone()
-                .query("dryRun", true)
-                .patch(path, patch.clone())
-                .ok();
-            assert_eq!(items.read(path), before, "a dry run of {patch}");
+    for (path, patch, changed) in items.edits() {
+        let before = items.read(path);
+        items
+            .api
+            .clone()
+            .query("dryRun", true)
+            .patch(path, patch.clone())
+            .ok();
+        assert_eq!(items.read(path), before, "a dry run of {patch}");
 
-            let body = patch.to_string();
-            items
-                .api
-                .send(
-                    "PATCH",
-                    path,
-                    Some(("application/merge-patch+json", body.as_bytes())),
-                )
-                .ok();
-            assert_eq!(items.read(path), before.with(changed), "{path} {patch}");
-        }
+        let body = patch.to_string();
+        items
+            .api
+            .send(
+                "PATCH",
+                path,
+                Some(("application/merge-patch+json", body.as_bytes())),
+            )
+            .ok();
+        assert_eq!(items.read(path), before.with(changed), "{path} {patch}");
     }
 }
 
 #[test]
 fn a_patch_takes_what_get_returns() {
-    let items = Items::new("");
+    let items = Items::new();
     let paths = [
         "/users/ann",
         "/groups/Crew",
@@ -221,7 +219,7 @@ fn a_patch_takes_what_get_returns() {
 
 #[test]
 fn a_status_field_is_ignored_only_in_a_representation_that_has_it() {
-    let items = Items::new("");
+    let items = Items::new();
 
     for (path, field, value, is_own) in [
         ("/keys/portal", "paused", json!(true), true),
@@ -245,7 +243,7 @@ fn a_status_field_is_ignored_only_in_a_representation_that_has_it() {
 
 #[test]
 fn a_patch_honours_its_precondition_and_its_scope() {
-    let items = Items::new("");
+    let items = Items::new();
     let (_, reader) =
         items
             .node
@@ -293,13 +291,7 @@ fn a_patch_honours_its_precondition_and_its_scope() {
 
 #[test]
 fn concurrent_patches_all_survive_and_their_retries_change_nothing() {
-    // Before format 7, a patch stores the whole group, and is repeated if another write came first.
-    for config in ["", "[cluster]\nformat = 6"] {
-        check_concurrent_patches(&Items::new(config));
-    }
-}
-
-fn check_concurrent_patches(items: &Items) {
+    let items = Items::new();
     let names = Vec::from_iter((0..24).map(|number| format!("user{number}")));
     let add = |name: &str| {
         let api = items.api.clone().header("Idempotency-Key", name);
@@ -340,7 +332,7 @@ fn check_concurrent_patches(items: &Items) {
 
 #[test]
 fn an_unknown_name_is_an_error_that_suggests_the_nearest() {
-    let items = Items::new("");
+    let items = Items::new();
     let before = items.read("/rooms/board");
 
     for (path, patch, status, expected) in [
@@ -438,7 +430,7 @@ fn an_unknown_name_is_an_error_that_suggests_the_nearest() {
 
 #[test]
 fn a_write_that_changes_nothing_emits_no_event() {
-    let items = Items::new("");
+    let items = Items::new();
     let openfire = items.node.openfire();
     let contact = json!({"jid": jid("eve"), "nickname": "Eve", "subscriptionType": 0});
     let vcard = Some((

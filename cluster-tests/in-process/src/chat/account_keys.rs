@@ -442,20 +442,6 @@ fn a_key_needs_an_existing_account_and_chat_scopes_and_keeps_both() {
 }
 
 #[test]
-fn format_4_allows_only_an_unlimited_takeover() {
-    let (node, api) = start_configured("[cluster]\nformat = 4\n[webhooks]\nallow = ['127.0.0.1']");
-    let (name, key) =
-        node.create_key_with(json!({"scopes": ["archive:read"], "account": node.account()}));
-    let receiver = Receiver::start();
-    let takeover = receiver.subscribe(&api.key(&key), json!({})) + "/takeover";
-    let refused = api.post(&takeover, Value::Null).with_status(503);
-    assert!(mentions(&refused, "store format 5"));
-    api.delete(&format!("/keys/{name}")).ok();
-    api.post(&takeover, Value::Null).fails(INVALID);
-    api.post(&takeover, json!({"unlimited": true})).ok();
-}
-
-#[test]
 fn a_key_neither_bypasses_a_room_password_nor_speaks_as_the_server() {
     let (node, api) = start();
     let Shop {

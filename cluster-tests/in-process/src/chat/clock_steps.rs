@@ -22,8 +22,8 @@ struct Site {
 }
 
 impl Site {
-    fn new(config: &str) -> Self {
-        let (node, api) = start_configured(config);
+    fn new() -> Self {
+        let (node, api) = start();
         node.run_worker("cluster-time");
         node.set_retention("conversation.maxAge", "21");
         node.set_retention("securityAudit.daystolive", "21");
@@ -72,7 +72,7 @@ impl Site {
 #[test]
 fn each_kind_of_data_lasts_as_long_as_configured() {
     let clock = Clock::exclusive();
-    let site = Site::new("");
+    let site = Site::new();
 
     for (days, kept) in [(6, ALL), (2, [true, true, false]), (14, NONE)] {
         clock.advance(days * DAY);
@@ -84,7 +84,7 @@ fn each_kind_of_data_lasts_as_long_as_configured() {
 #[test]
 fn a_jump_expires_credentials_at_once_and_holds_deletions_for_a_day() {
     let clock = Clock::exclusive();
-    let site = Site::new("");
+    let site = Site::new();
     let expires = hearth_base::clock::Timestamp::now()
         .later(20 * DAY)
         .to_stamp();
@@ -107,7 +107,7 @@ fn a_jump_expires_credentials_at_once_and_holds_deletions_for_a_day() {
 #[test]
 fn correcting_the_clock_ends_the_hold_and_loses_nothing() {
     let clock = Clock::exclusive();
-    let site = Site::new("");
+    let site = Site::new();
     clock.step_days(400);
     assert_eq!(site.kept(), ALL);
 
@@ -120,7 +120,7 @@ fn correcting_the_clock_ends_the_hold_and_loses_nothing() {
 #[test]
 fn only_an_administrator_can_confirm_the_time() {
     let clock = Clock::exclusive();
-    let site = Site::new("");
+    let site = Site::new();
     let (_, key) = site.node.create_key(&["cluster:write"]);
     clock.step_days(25);
 
@@ -137,7 +137,7 @@ fn only_an_administrator_can_confirm_the_time() {
 #[test]
 fn what_is_written_under_a_clock_that_is_behind_expires_nothing_older() {
     let clock = Clock::exclusive();
-    let site = Site::new("");
+    let site = Site::new();
 
     clock.step_days(-2000);
     for _ in 0..20 {
@@ -153,15 +153,22 @@ fn what_is_written_under_a_clock_that_is_behind_expires_nothing_older() {
     assert_eq!(site.kept(), NONE);
 }
 
+/// In the sample, 0.6 has done what `Site::new` does, with ann as the sender. It has recorded no cluster time.
 #[test]
-fn before_format_7_the_newest_message_caps_the_time() {
+fn after_an_upgrade_from_format_6_the_newest_message_caps_the_time() {
     let clock = Clock::exclusive();
-    let site = Site::new("[cluster]\nformat = 6");
     clock.step_days(25);
+    let node = TestNode::on_sample("6/retention-cap");
+    node.run_worker("cluster-time");
+    let site = Site {
+        api: ChatApi::new(&node),
+        node,
+        user: "ann".into(),
+        position: "p2v5sm-10".into(),
+    };
 
     assert_eq!(site.kept(), ALL);
-    site.node
-        .api()
-        .post(CONFIRMATION, Value::Null)
-        .with_status(503);
+
+    site.node.api().post(CONFIRMATION, Value::Null).ok();
+    assert_eq!(site.kept(), NONE);
 }

@@ -215,16 +215,6 @@ fn a_position_before_the_retained_archive_is_gone_and_names_where_to_continue() 
 }
 
 #[test]
-fn the_feed_and_sending_need_store_format_3() {
-    let (node, api) = start_configured("[cluster]\nformat = 2");
-    let ann = node.account();
-    for response in [api.get("/messages"), api.try_send(CALLER, &ann, "hello")] {
-        assert!(mentions(&response.with_status(503), "format"));
-    }
-    assert_json!(api.archived(&ann), []);
-}
-
-#[test]
 fn the_feed_needs_archive_read_and_is_audited_once() {
     let (receiver, node, api) = start_with_receiver();
     let ann = node.account();

@@ -153,15 +153,6 @@ fn only_administrators_change_the_record_or_remove_attachments_within_a_retentio
 }
 
 #[test]
-fn recording_is_refused_before_format_5() {
-    let node = TestNode::configured("[cluster]\nformat = 4");
-    let property = json!({"key": RECORD_ALL, "value": "true"});
-    node.openfire()
-        .post("/system/properties", property)
-        .with_status(503);
-}
-
-#[test]
 fn pausing_the_archive_of_a_room_is_audited() {
     let node = TestNode::start();
     let owner = node.user();

@@ -1,7 +1,7 @@
 //! A node inside the test process, and clients for it.
 //!
 //! ```text
-//! node        `TestNode`: starts and stops a node, and runs its workers
+//! node        `TestNode`: starts a node, new or on the data of an earlier release, and runs its workers
 //! clock       moves the clock
 //! api         a JSON client for both REST APIs
 //! json        shorthands for JSON values
@@ -33,7 +33,7 @@ pub(crate) use cluster_tests::node::DOMAIN;
 pub(crate) use element::{Element, Pattern, iq, message, presence};
 pub(crate) use fixtures::{jid, localpart};
 pub(crate) use json::Json;
-pub(crate) use node::TestNode;
+pub(crate) use node::{TestNode, released};
 pub(crate) use stream::Stream;
 pub(crate) use user::{User, body};
 

@@ -1,7 +1,8 @@
 //! A standalone node, started as `hearth serve` does, with its log and tables in memory.
 
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, Once};
 use std::{fs, panic, thread};
@@ -33,7 +34,7 @@ pub(crate) struct TestNode {
     runtime: Runtime,
     /// Holds the configuration, certificates, uploads, snapshots and the archive index.
     dir: TempDir,
-    pub(crate) disk: MemoryDisk,
+    disk: Option<MemoryDisk>,
     api_secret: Mutex<String>,
     serial: AtomicUsize,
     _clock: clock::Guard,
@@ -46,14 +47,31 @@ impl TestNode {
 
     /// Starts a node with this configuration file.
     pub(crate) fn configured(toml: &str) -> Self {
+        Self::launch(tempfile::tempdir().unwrap(), toml, Some(MemoryDisk::new()))
+    }
+
+    /// Starts a node on a copy of a data directory that an earlier release has written, and so upgrades it.
+    /// `5/undelete` names `cluster-tests/released/5/undelete.tar.xz`.
+    #[track_caller]
+    pub(crate) fn on_sample(name: &str) -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        let archive = released(&format!("{name}.tar.xz"));
+
+        let mut tar = Command::new("tar");
+        tar.arg("-xJf").arg(archive).current_dir(&dir);
+        assert!(tar.status().unwrap().success(), "cannot unpack {name}");
+
+        Self::launch(dir, "", None)
+    }
+
+    /// Without a `disk`, the log and the tables are files in `dir`.
+    fn launch(dir: TempDir, toml: &str, disk: Option<MemoryDisk>) -> Self {
         observe_server();
         let _clock = clock::guard();
-        let dir = tempfile::tempdir().unwrap();
-        let disk = MemoryDisk::new();
         let options = StartOptions {
             admin_password: Some(Secret::new(PASSWORD)),
             api_secret: Some(Secret::new(SECRET)),
-            engine: Some(Engine::Memory(disk.clone())),
+            engine: disk.clone().map(Engine::Memory),
             ..StartOptions::default()
         };
         let mut runtime = Builder::new_multi_thread();
@@ -74,10 +92,20 @@ impl TestNode {
         self.node.as_ref().unwrap()
     }
 
+    /// The log and the tables.
+    pub(crate) fn disk(&self) -> &MemoryDisk {
+        self.disk.as_ref().expect("a sample is not in memory")
+    }
+
     /// The address of the listener with this configuration key, such as `xmpp.listen`.
     #[track_caller]
     pub(crate) fn address(&self, key: &str) -> SocketAddr {
         self.node().address(key).expect(key)
+    }
+
+    /// `host:port` of the APIs and the console.
+    pub(crate) fn rest_address(&self) -> String {
+        self.address("rest.listen").to_string()
     }
 
     /// The self-signed certificate of the XMPP and file ports.
@@ -87,7 +115,12 @@ impl TestNode {
 
     /// An HTTP client without credentials.
     pub(crate) fn http(&self) -> Client {
-        Client::new(&self.address("rest.listen").to_string())
+        Client::new(&self.rest_address())
+    }
+
+    /// An HTTP client with the API secret, which sends exactly the given bytes.
+    pub(crate) fn client(&self) -> Client {
+        self.http().header("Authorization", &self.api_secret())
     }
 
     /// A client for Hearth's own API.
@@ -116,7 +149,7 @@ impl TestNode {
 
     /// A browser that is not logged in.
     pub(crate) fn browser(&self) -> Browser {
-        Browser::for_address(&self.address("rest.listen").to_string())
+        Browser::for_address(&self.rest_address())
     }
 
     /// A browser that is logged in to the console as `admin`.
@@ -147,6 +180,12 @@ impl Drop for TestNode {
             stopped.unwrap();
         }
     }
+}
+
+/// The path of a file in `cluster-tests/released`.
+pub(crate) fn released(name: &str) -> PathBuf {
+    let package = Path::new(env!("CARGO_MANIFEST_DIR"));
+    package.join("../released").join(name)
 }
 
 fn config(dir: &TempDir, toml: &str) -> Config {

@@ -16,53 +16,80 @@ fn create_room(node: &TestNode, description: &str) {
     node.openfire().post("/chatrooms", room).ok();
 }
 
+/// Makes anna a member of farah's room, renames her to meier, and has farah destroy the room.
+fn release_names(node: &TestNode) {
+    let api = node.openfire();
+    node.create_user("anna");
+    node.create_user("farah");
+    create_room(node, "the first");
+    api.post("/chatrooms/deals/members/anna", Value::Null).ok();
+    api.put("/users/anna", json!({"username": "meier"})).ok();
+
+    let query = format!("<query xmlns='{MUC}#owner'><destroy/></query>");
+    node.log_in("farah", "desk").change(ROOM, &query);
+}
+
+/// Creates another anna, who is locked out, and another room of the same name.
+fn reuse_names(node: &TestNode) {
+    node.create_user("anna");
+    create_room(node, "the second");
+    node.openfire().post("/lockouts/anna", Value::Null).ok();
+}
+
+fn check_destroyed_room(node: &TestNode) {
+    Desk::new(node)
+        .open(&format!("audit?about={ROOM}"))
+        .says("farah destroyed MUC room deals")
+        .says("affiliation to member");
+}
+
+fn check_namesakes(node: &TestNode) {
+    let mut desk = Desk::new(node);
+    desk.open("user?name=meier&tab=history")
+        .says("affiliation to member for anna")
+        .says("renamed to meier")
+        .lacks("locked out");
+    desk.open("user?name=anna&tab=history")
+        .says("locked out")
+        .lacks("affiliation")
+        .lacks("renamed");
+    desk.open(&format!("room?name={ROOM}&tab=history"))
+        .says("the second")
+        .lacks("the first")
+        .lacks("destroyed");
+
+    // A later page starts before the rename.
+    let entries = node.openfire().get("/logs/security").ok();
+    let mut entries = entries["logs"].as_array().unwrap().iter();
+    let rename = entries
+        .find(|entry| entry["summary"] == "edited user anna")
+        .unwrap();
+    desk.open(&format!("audit?user=meier&before={}", rename["logId"]))
+        .says("affiliation to member for anna");
+}
+
 #[test]
 fn a_history_follows_a_rename_and_has_nothing_of_a_namesake() {
-    // The entries of format 6 are found by their text.
-    for format in [6, 7] {
-        let clock = Clock::exclusive();
-        let node = TestNode::configured(&format!("[cluster]\nformat = {format}"));
-        let api = node.openfire();
-        node.create_user("anna");
-        node.create_user("farah");
-        create_room(&node, "the first");
-        api.post("/chatrooms/deals/members/anna", Value::Null).ok();
-        api.put("/users/anna", json!({"username": "meier"})).ok();
+    let clock = Clock::exclusive();
+    let node = TestNode::start();
+    release_names(&node);
+    check_destroyed_room(&node);
 
-        let query = format!("<query xmlns='{MUC}#owner'><destroy/></query>");
-        node.log_in("farah", "desk").change(ROOM, &query);
-        let mut desk = Desk::new(&node);
-        desk.open(&format!("audit?about={ROOM}"))
-            .says("farah destroyed MUC room deals")
-            .says("affiliation to member");
+    clock.advance(Duration::from_secs(1));
+    reuse_names(&node);
+    check_namesakes(&node);
+}
 
-        clock.advance(Duration::from_secs(1));
-        node.create_user("anna");
-        create_room(&node, "the second");
-        api.post("/lockouts/anna", Value::Null).ok();
+/// In the first sample, 0.7 has done what `release_names` does, while it wrote format 6: 0.6 does not audit what an owner
+/// destroys. In the second, 0.6 has done that and what `reuse_names` does.
+#[test]
+fn the_entries_of_format_6_are_found_by_their_text() {
+    let node = TestNode::on_sample("6/history-first-holders");
+    check_destroyed_room(&node);
+    reuse_names(&node);
+    check_namesakes(&node);
 
-        desk.open("user?name=meier&tab=history")
-            .says("affiliation to member for anna")
-            .says("renamed to meier")
-            .lacks("locked out");
-        desk.open("user?name=anna&tab=history")
-            .says("locked out")
-            .lacks("affiliation")
-            .lacks("renamed");
-        desk.open(&format!("room?name={ROOM}&tab=history"))
-            .says("the second")
-            .lacks("the first")
-            .lacks("destroyed");
-
-        // A later page starts before the rename.
-        let entries = api.get("/logs/security").ok();
-        let mut entries = entries["logs"].as_array().unwrap().iter();
-        let rename = entries
-            .find(|entry| entry["summary"] == "edited user anna")
-            .unwrap();
-        desk.open(&format!("audit?user=meier&before={}", rename["logId"]))
-            .says("affiliation to member for anna");
-    }
+    check_namesakes(&TestNode::on_sample("6/history-namesakes"));
 }
 
 #[test]

@@ -24,27 +24,24 @@ fn members(node: &TestNode) -> Value {
 
 #[test]
 fn an_undo_returns_to_the_state_before_its_action() {
-    // Before format 7, the outcome is not that of an atomic change.
-    for format in [6, 7] {
-        let node = TestNode::configured(&format!("[cluster]\nformat = {format}"));
-        let mut desk = with_sales(&node);
-        let before = members(&node);
+    let node = TestNode::start();
+    let mut desk = with_sales(&node);
+    let before = members(&node);
 
-        desk.open("group?name=Sales")
-            .submit("add", &[("user", "ann")]);
-        desk.says("Nothing was changed: ann is already in the group Sales")
-            .lacks("Undo");
+    desk.open("group?name=Sales")
+        .submit("add", &[("user", "ann")]);
+    desk.says("Nothing was changed: ann is already in the group Sales")
+        .lacks("Undo");
 
-        desk.submit("remove", &[("user", &jid("bob"))])
-            .says("bob was removed");
-        desk.submit(RESTORE, &[]).says("bob is now an admin");
-        assert_eq!(members(&node), before);
+    desk.submit("remove", &[("user", &jid("bob"))])
+        .says("bob was removed");
+    desk.submit(RESTORE, &[]).says("bob is now an admin");
+    assert_eq!(members(&node), before);
 
-        let room = node.create_room_with("admin", json!({"members": ["ann"]}));
-        desk.open(&format!("room?name={room}&tab=people"))
-            .submit("grant", &[("who", "ann"), ("affiliation", "outcast")]);
-        desk.submit("restore", &[]).says("is now member");
-    }
+    let room = node.create_room_with("admin", json!({"members": ["ann"]}));
+    desk.open(&format!("room?name={room}&tab=people"))
+        .submit("grant", &[("who", "ann"), ("affiliation", "outcast")]);
+    desk.submit("restore", &[]).says("is now member");
 }
 
 #[test]
@@ -196,9 +193,4 @@ fn a_password_is_set_whatever_else_has_changed() {
         node.api().get(&format!("/rooms/{}", localpart(&room))).ok()["password"],
         "sesame"
     );
-
-    // The form of release 0.6 has the password beside the profile.
-    desk.open("user?name=ann")
-        .submit("edit", &[("password", "dropped")])
-        .says("from an earlier release");
 }

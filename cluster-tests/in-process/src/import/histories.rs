@@ -20,9 +20,11 @@ const PARTS: [&[&str]; 5] = [
     ],
 ];
 
+/// The kinds of item that take others with them.
+const HOLDERS: [&str; 3] = ["user", "group", "room"];
+
 struct History {
     node: TestNode,
-    has_receipts: bool,
     rng: SeededRng,
     present: BTreeSet<String>,
     /// The items that an administrator has removed, directly or with their holder.
@@ -33,6 +35,25 @@ struct History {
 }
 
 impl History {
+    /// Continues on a node that has imported the items in `imported`. Those that it lacks were removed.
+    fn new(node: TestNode, imported: &BTreeSet<String>, rng: SeededRng) -> Self {
+        let present = observe(&node);
+        let removed = BTreeSet::from_iter(imported.difference(&present).cloned());
+
+        let holders = removed.iter().filter_map(|fact| fact.split_once('|'));
+        let holders = holders.filter(|(kind, _)| HOLDERS.contains(kind));
+        let ended = holders.map(|(_, name)| name.to_owned()).collect();
+
+        Self {
+            node,
+            rng,
+            present,
+            removed,
+            ended,
+            steps: Vec::new(),
+        }
+    }
+
     fn import(&mut self) {
         let mut lines = company();
         if self.rng.below(2) == 0 {
@@ -42,8 +63,7 @@ impl History {
             self.steps.push(format!("only {kinds:?}"));
         }
 
-        // Without a receipt, only the removals in the audit log are known after an interruption.
-        let is_interrupted = self.has_receipts && self.rng.below(3) == 0;
+        let is_interrupted = self.rng.below(3) == 0;
         let end = is_interrupted.then(|| self.rng.below(lines.len() as u64 + 1) as usize);
         let plain = Options::default();
         let options = self
@@ -85,7 +105,7 @@ impl History {
     fn remove_item(&mut self, fact: &str) {
         let (api, openfire) = (self.node.api(), self.node.openfire());
         let words: Vec<&str> = fact.split('|').collect();
-        if matches!(words[0], "user" | "group" | "room") {
+        if HOLDERS.contains(&words[0]) {
             self.ended.insert(words[1].to_owned());
         }
 
@@ -135,51 +155,65 @@ impl History {
     }
 }
 
-fn check_histories(config: &str, count: usize, mut rng: SeededRng) {
-    let untouched = TestNode::configured(config);
+/// The items of the whole company.
+fn everything() -> BTreeSet<String> {
+    let untouched = TestNode::start();
     whole(&untouched, Options::default());
+
     let everything = observe(&untouched);
     assert_eq!(everything.len(), USERS.len() + 33, "{everything:#?}");
+    everything
+}
 
-    for _ in 0..count {
-        let mut history = History {
-            node: TestNode::configured(config),
-            has_receipts: config != FORMAT_5,
-            rng: rng.split(),
-            present: BTreeSet::new(),
-            removed: BTreeSet::new(),
-            ended: BTreeSet::new(),
-            steps: Vec::new(),
-        };
-        for _ in 0..4 {
-            history.import();
-            (0..history.rng.below(5)).for_each(|_| history.remove());
-        }
-
-        // Only `--replace` adds to a roster or a list of rules that differs from the dump.
-        for options in [Options::default(), Options::REPLACE] {
-            whole(&history.node, options);
-            history.check_nothing_returned();
-        }
-
-        // A list of rules that has changed here is kept as it is, and reported as different.
-        let has_own_rules = history
-            .present
-            .iter()
-            .any(|fact| fact.starts_with("rule|renamed"));
-        let missing = everything.difference(&history.present);
-        let missing = missing.filter(|fact| !(has_own_rules && fact.starts_with("rule|")));
-        let lost = Vec::from_iter(missing.filter(|fact| !history.is_removed(fact)));
-        assert_eq!(lost, [""; 0], "after {:#?}", history.steps);
+fn check_history(mut history: History, everything: &BTreeSet<String>) {
+    for _ in 0..4 {
+        history.import();
+        (0..history.rng.below(5)).for_each(|_| history.remove());
     }
+
+    // Only `--replace` adds to a roster or a list of rules that differs from the dump.
+    for options in [Options::default(), Options::REPLACE] {
+        whole(&history.node, options);
+        history.check_nothing_returned();
+    }
+
+    // A list of rules that has changed here is kept as it is, and reported as different.
+    let has_own_rules = history
+        .present
+        .iter()
+        .any(|fact| fact.starts_with("rule|renamed"));
+    let missing = everything.difference(&history.present);
+    let missing = missing.filter(|fact| !(has_own_rules && fact.starts_with("rule|")));
+    let lost = Vec::from_iter(missing.filter(|fact| !history.is_removed(fact)));
+    assert_eq!(lost, [""; 0], "after {:#?}", history.steps);
 }
 
 #[test]
 fn nothing_removed_returns_and_nothing_else_is_lost() {
-    check_histories("", 4, SeededRng::new("import"));
+    let everything = everything();
+    let mut rng = SeededRng::new("import");
+
+    for _ in 0..4 {
+        let history = History::new(TestNode::start(), &BTreeSet::new(), rng.split());
+        check_history(history, &everything);
+    }
 }
 
 #[test]
-fn nothing_removed_returns_and_nothing_else_is_lost_without_receipts() {
-    check_histories(FORMAT_5, 4, SeededRng::new("import without receipts"));
+fn nothing_removed_returns_and_nothing_else_is_lost_after_an_import_without_a_receipt() {
+    let everything = everything();
+    let mut rng = SeededRng::new("import without receipts");
+
+    for (sample, imported) in [
+        // Only the first of `PARTS` was imported, and nothing was removed.
+        ("5/import-only-users", &BTreeSet::new()),
+        // After the import, ann was deleted.
+        ("5/import-deleted-user", &everything),
+        // After the import, dora was erased and cem renamed. Board and merger were deleted, as well as a PEP item, a contact,
+        // a vCard, a membership, two affiliations, a rule, a property, the bookmark, the component and the federation rule.
+        ("5/import-many-removals", &everything),
+    ] {
+        let history = History::new(TestNode::on_sample(sample), imported, rng.split());
+        check_history(history, &everything);
+    }
 }

@@ -1,4 +1,6 @@
 //! Repeated imports: an import adds only what no earlier import has stored.
+//!
+//! The samples are stores of 0.5, whose imports left no receipt. Unless a test says otherwise, it has imported [`company`].
 
 pub(crate) mod company;
 mod histories;
@@ -11,8 +13,7 @@ use serde_json::{Value, json};
 use self::company::{Options, company, import, observe, send};
 use crate::harness::{Checked, Clock, Json, TestNode, jid};
 
-/// A cluster that stores no receipts, like those of 0.4 and 0.5.
-const FORMAT_5: &str = "[cluster]\nformat = 5";
+const SECRET: &str = "plugin.userservice.secret";
 
 fn whole(node: &TestNode, options: Options) -> Value {
     import(node, &company(), options)
@@ -28,43 +29,53 @@ fn left_out(result: &Value) -> BTreeSet<&str> {
     removals.map(|removal| removal[0].str()).collect()
 }
 
-#[test]
-fn a_replaced_api_secret_returns_only_with_replace() {
-    for config in ["", FORMAT_5] {
-        let node = TestNode::configured(config);
-        let secret = |value: &str| {
-            let property =
-                json!({"key": "plugin.userservice.secret", "value": value, "replaces": true});
-            [json!({"property": property})]
-        };
-        let outcome = |options| import(&node, &secret("from the dump"), options);
-        node.set_property("plugin.userservice.secret", "initial");
-        assert_eq!(
-            outcome(Options::default())["kinds"]["properties"]["replaced"],
-            1
-        );
+fn import_secret(node: &TestNode, options: Options) -> Value {
+    let property = json!({"key": SECRET, "value": "from the dump", "replaces": true});
+    import(node, &[json!({"property": property})], options)
+}
 
-        node.set_property("plugin.userservice.secret", "rotated");
-        let result = outcome(Options::default());
-        assert_eq!(
-            left_out(&result),
-            ["value of plugin.userservice.secret"].into()
-        );
+fn is_secret_revived(node: &TestNode) -> bool {
+    let revived = import_secret(node, Options::CHECK)["revived"].to_string();
+    revived.contains("value of plugin")
+}
 
-        let result = outcome(Options::REPLACE);
-        assert_eq!(result["kinds"]["properties"]["replaced"], 1);
+fn check_rotated_secret(node: &TestNode) {
+    let result = import_secret(node, Options::default());
+    assert_eq!(
+        left_out(&result),
+        ["value of plugin.userservice.secret"].into()
+    );
 
-        // Without a receipt, that looks like the work of a release that revived it unasked.
-        let revived = outcome(Options::CHECK)["revived"].to_string();
-        assert_eq!(revived.contains("value of plugin"), config == FORMAT_5);
-    }
+    let result = import_secret(node, Options::REPLACE);
+    assert_eq!(result["kinds"]["properties"]["replaced"], 1);
 }
 
 #[test]
+fn a_replaced_api_secret_returns_only_with_replace() {
+    let node = TestNode::start();
+    node.set_property(SECRET, "initial");
+    let result = import_secret(&node, Options::default());
+    assert_eq!(result["kinds"]["properties"]["replaced"], 1);
+
+    node.set_property(SECRET, "rotated");
+    check_rotated_secret(&node);
+    assert!(!is_secret_revived(&node));
+}
+
+/// In the first sample, only the secret was imported, and then rotated. In the second, it was imported again with `--replace`.
+#[test]
+fn without_a_receipt_a_replaced_api_secret_returns_only_with_replace() {
+    check_rotated_secret(&TestNode::on_sample("5/import-rotated-secret"));
+
+    // Without a receipt, that looks like the work of a release that revived it unasked.
+    let node = TestNode::on_sample("5/import-revived-secret");
+    assert!(is_secret_revived(&node));
+}
+
+/// In the sample, ann was deleted after the import.
+#[test]
 fn without_a_receipt_a_presumption_is_reported_and_can_be_overruled() {
-    let node = TestNode::configured(FORMAT_5);
-    whole(&node, Options::default());
-    node.openfire().delete("/users/ann").ok();
+    let node = TestNode::on_sample("5/import-deleted-user");
 
     let mut newer = company();
     newer.push(json!({"property": {"key": "example.later", "value": "x", "replaces": false}}));
@@ -78,77 +89,70 @@ fn without_a_receipt_a_presumption_is_reported_and_can_be_overruled() {
     assert!(!has(&node, "user|ann"), "the audit log shows its deletion");
 }
 
+/// The company, with bob as an administrator.
+fn with_administrator() -> Vec<Value> {
+    let admins = [jid("admin"), jid("bob")].join(",");
+    let property = json!({"key": "admin.authorizedJIDs", "value": admins, "replaces": false});
+    [company(), vec![json!({"property": property})]].concat()
+}
+
+/// In the sample, `with_administrator` was imported. Then bob's role, his membership of Sales, dora's lockout and cem's vCard
+/// were removed.
 #[test]
 fn without_a_receipt_no_option_revives_what_the_audit_log_shows_as_removed() {
-    let node = TestNode::configured(FORMAT_5);
-    let admins = [jid("admin"), jid("bob")].join(",");
-    let mut lines = company();
-    lines.push(
-        json!({"property": {"key": "admin.authorizedJIDs", "value": admins, "replaces": false}}),
-    );
-    import(&node, &lines, Options::default());
-
-    node.api().delete("/users/bob/rights").ok();
-    for path in [
-        "/users/bob/groups/Sales",
-        "/lockouts/dora",
-        "/users/cem/vcard",
-    ] {
-        node.openfire().delete(path).ok();
-    }
+    let node = TestNode::on_sample("5/import-removed-parts");
     let before = (observe(&node), node.api().get("/rights").ok());
 
-    import(&node, &lines, Options::ASSUME_NEW);
+    import(&node, &with_administrator(), Options::ASSUME_NEW);
     assert_eq!((observe(&node), node.api().get("/rights").ok()), before);
+}
 
-    // An edit that names no member looks like the work of a release that revived the membership.
-    let group = json!({"name": "Sales", "members": ["ann", "bob"]});
-    node.openfire().put("/groups/Sales", group).ok();
-    node.set_property("admin.authorizedJIDs", &admins);
-    import(&node, &lines, Options::default());
+/// The sample continues `import-removed-parts`: bob was added again by replacing the whole group and the whole list of
+/// administrators, and the import was repeated. Such an edit names no member, and so looks like the work of a release that
+/// revived the membership.
+#[test]
+fn without_a_receipt_a_check_reports_what_has_returned_after_its_removal() {
+    let node = TestNode::on_sample("5/import-revived-parts");
 
-    let revived = import(&node, &lines, Options::CHECK)["revived"].to_string();
+    let revived = import(&node, &with_administrator(), Options::CHECK)["revived"].to_string();
     assert!(revived.contains("member bob@"), "{revived}");
     assert!(revived.contains("entry bob@"), "{revived}");
 }
 
+/// The sample has the same history as the new node.
 #[test]
 fn replacing_keeps_later_bans_and_restores_no_removed_avatar() {
-    for config in ["", FORMAT_5] {
-        let node = TestNode::configured(config);
-        let photo = "<PHOTO><TYPE>image/png</TYPE><BINVAL>cGljdHVyZQ==</BINVAL></PHOTO>";
-        let xml = format!("<vCard xmlns='vcard-temp'><FN>Dora</FN>{photo}</vCard>");
-        let mut lines = company();
-        lines.push(json!({"vcard": {"username": "dora", "xml": xml}}));
-        import(&node, &lines, Options::default());
+    let photo = "<PHOTO><TYPE>image/png</TYPE><BINVAL>cGljdHVyZQ==</BINVAL></PHOTO>";
+    let xml = format!("<vCard xmlns='vcard-temp'><FN>Dora</FN>{photo}</vCard>");
+    let mut lines = company();
+    lines.push(json!({"vcard": {"username": "dora", "xml": xml}}));
+    let vcard = |node: &TestNode| {
+        let client = node.openfire().accept("application/xml");
+        client.get("/users/dora/vcard").text()
+    };
 
-        let openfire = node.openfire();
-        let vcard = || {
-            let client = openfire.clone().accept("application/xml");
-            client.get("/users/dora/vcard").text().to_owned()
-        };
-        assert!(vcard().contains("cGljdHVyZQ=="));
-        node.api().delete("/users/dora/avatar").ok();
-        openfire
-            .post("/chatrooms/tea/outcasts/dora", Value::Null)
-            .ok();
+    let new = TestNode::start();
+    import(&new, &lines, Options::default());
+    assert!(vcard(&new).contains("cGljdHVyZQ=="));
+    new.api().delete("/users/dora/avatar").ok();
+    new.openfire()
+        .post("/chatrooms/tea/outcasts/dora", Value::Null)
+        .ok();
 
+    for node in [new, TestNode::on_sample("5/import-later-ban")] {
         import(&node, &lines, Options::REPLACE);
 
-        assert!(vcard().contains("Dora") && !vcard().contains("cGljdHVyZQ=="));
-        let room = openfire.get("/chatrooms/tea").ok();
+        let vcard = vcard(&node);
+        assert!(vcard.contains("Dora") && !vcard.contains("cGljdHVyZQ=="));
+        let room = node.openfire().get("/chatrooms/tea").ok();
         assert_eq!(room["outcasts"], json!([jid("dora")]));
     }
 }
 
+/// In the sample, the import has stopped before the rooms. Then ann was deleted, and bob has left Sales.
 #[test]
 fn an_import_that_was_interrupted_without_a_receipt_is_finished() {
-    let node = TestNode::configured(FORMAT_5);
-    let lines = company();
-    let before_rooms = lines.iter().position(|line| line.get("room").is_some());
-    send(&node, &lines, before_rooms, Options::default()).ok();
-    node.openfire().delete("/users/ann").ok();
-    node.openfire().delete("/users/bob/groups/Sales").ok();
+    let node = TestNode::on_sample("5/import-interrupted");
 
     let result = whole(&node, Options::REPLACE);
     assert!(result["warnings"][0].str().contains("interrupted"));
@@ -156,15 +160,17 @@ fn an_import_that_was_interrupted_without_a_receipt_is_finished() {
     assert!(!has(&node, "user|ann") && !has(&node, "member|Sales|bob"));
 }
 
+/// The sample has the same history as the new node.
 #[test]
 fn after_the_audit_log_has_expired_only_a_receipt_decides() {
-    for (config, has_receipt) in [("", true), (FORMAT_5, false)] {
-        let clock = Clock::exclusive();
-        let node = TestNode::configured(config);
-        whole(&node, Options::default());
-        node.openfire().delete("/users/ann").ok();
+    let clock = Clock::exclusive();
+    let new = TestNode::start();
+    whole(&new, Options::default());
+    new.openfire().delete("/users/ann").ok();
+    let old = TestNode::on_sample("5/import-deleted-user");
 
-        clock.advance(3 * DAY);
+    clock.advance(3 * DAY);
+    for (node, has_receipt) in [(new, true), (old, false)] {
         node.set_retention("securityAudit.daystolive", "1");
         node.run_worker("audit-retention");
 

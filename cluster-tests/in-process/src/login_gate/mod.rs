@@ -31,10 +31,10 @@ const FOR_ACCOUNTS: [(&str, LogIn); 6] = [
     ("BOSH", bosh),
 ];
 
-fn start(more: &str) -> TestNode {
+fn start() -> TestNode {
     TestNode::configured(&format!(
         "[throttle]\nper_address = {PER_ADDRESS}\nper_name = {PER_NAME}\nwindow_s = 3600\n\
-         [proxies]\ntrusted = ['127.0.0.1']\n{more}"
+         [proxies]\ntrusted = ['127.0.0.1']"
     ))
 }
 
@@ -88,7 +88,7 @@ fn check_entry_point(node: &TestNode, log_in: LogIn) {
 fn every_entry_point_for_accounts_passes_the_gate() {
     for (entry_point, log_in) in FOR_ACCOUNTS {
         println!("{entry_point}");
-        let node = start("");
+        let node = start();
         create_administrator(&node, "ann");
         create_administrator(&node, "bob");
         check_entry_point(&node, log_in);
@@ -107,7 +107,7 @@ fn every_entry_point_for_accounts_passes_the_gate() {
 #[test]
 fn every_entry_point_for_secrets_passes_the_gate() {
     for log_in in [api_secret, user_service, component] {
-        let node = start("");
+        let node = start();
         for name in ["ann", "bob"] {
             let new = json!({"name": name, "secret": PASSWORD});
             node.api().post("/components", new).with_status(201);
@@ -118,7 +118,7 @@ fn every_entry_point_for_secrets_passes_the_gate() {
 
 #[test]
 fn the_passwords_of_a_directory_pass_the_gate() {
-    let node = start("");
+    let node = start();
     let entries = Entries {
         users: [(0, "ann".into()), (1, "bob".into())].into(),
         passwords: [(0, PASSWORD.into()), (1, PASSWORD.into())].into(),
@@ -130,7 +130,7 @@ fn the_passwords_of_a_directory_pass_the_gate() {
 
 #[test]
 fn a_client_that_repeats_an_old_password_or_secret_does_not_lock_out_its_network() {
-    let node = start("");
+    let node = start();
     create_administrator(&node, "ann");
     let entry_points: [LogIn; 5] = [api_basic, console, plain, api_secret, user_service];
 
@@ -148,7 +148,7 @@ fn a_client_that_repeats_an_old_password_or_secret_does_not_lock_out_its_network
 
 #[test]
 fn guesses_at_the_password_of_a_room_are_limited_and_block_nothing_else() {
-    let node = start("");
+    let node = start();
     let create = |()| node.create_room_with("admin", json!({"password": "sesame"}));
     let [room, other] = [(); 2].map(create);
     let (eve, ann) = (node.online(), node.online());
@@ -177,7 +177,7 @@ fn guesses_at_the_password_of_a_room_are_limited_and_block_nothing_else() {
 
 #[test]
 fn a_scram_challenge_from_before_the_throttle_gains_nothing() {
-    let node = start("");
+    let node = start();
     node.create_user("ann");
     let stranger = Visitor::new(&node, 1);
 
@@ -188,7 +188,7 @@ fn a_scram_challenge_from_before_the_throttle_gains_nothing() {
 
 #[test]
 fn more_right_passwords_in_parallel_than_the_limit_are_all_accepted() {
-    let node = start("");
+    let node = start();
     let names = Vec::from_iter((0..3 * PER_ADDRESS).map(|_| node.account()));
     let office = Visitor::new(&node, 1);
 
@@ -201,7 +201,7 @@ fn more_right_passwords_in_parallel_than_the_limit_are_all_accepted() {
 
 #[test]
 fn keys_and_tokens_bypass_the_gate_and_earn_no_exemption() {
-    let node = start("");
+    let node = start();
     node.create_user("ann");
     let (_, key) = node.create_key(&["groups:read"]);
     let token = node
@@ -220,7 +220,7 @@ fn keys_and_tokens_bypass_the_gate_and_earn_no_exemption() {
 
 #[test]
 fn a_secret_in_the_form_of_basic_credentials_is_exempt_too() {
-    let node = start("");
+    let node = start();
     let secret = STANDARD.encode("script:word");
     node.api()
         .patch("/properties", json!({"plugin.restapi.secret": secret}))
@@ -234,7 +234,7 @@ fn a_secret_in_the_form_of_basic_credentials_is_exempt_too() {
 
 #[test]
 fn an_ipv6_network_is_one_client() {
-    let node = start("");
+    let node = start();
     let guess = |address: &str| {
         let client = node.http().header("X-Forwarded-For", address);
         client.header("Authorization", "guess").get("/users").status
@@ -247,7 +247,7 @@ fn an_ipv6_network_is_one_client() {
 
 #[test]
 fn a_password_reset_lifts_the_throttle_and_ends_the_exemptions() {
-    let node = start("");
+    let node = start();
     node.create_user("ann");
     let [home, other, new] = [1, 2, 3].map(|number| Visitor::new(&node, number));
     assert_eq!(plain(home, "ann", PASSWORD), Accepted);
@@ -265,7 +265,7 @@ fn a_password_reset_lifts_the_throttle_and_ends_the_exemptions() {
 #[test]
 fn an_exemption_is_in_the_personal_data_and_expires() {
     let clock = Clock::exclusive();
-    let node = start("");
+    let node = start();
     node.create_user("ann");
     let home = Visitor::new(&node, 1);
     assert_eq!(plain(home, "ann", PASSWORD), Accepted);
@@ -291,14 +291,8 @@ fn check_undecided(working: Visitor<'_>, guessing: Visitor<'_>, secret: &str) {
 }
 
 #[test]
-fn a_failing_script_does_not_lock_out_a_working_one_before_the_upgrade_is_complete() {
-    let node = start("[cluster]\nformat = 6");
-    check_undecided(Visitor::new(&node, 1), Visitor::new(&node, 2), SECRET);
-}
-
-#[test]
 fn a_failing_script_does_not_lock_out_a_working_one_after_the_secret_has_changed() {
-    let node = start("");
+    let node = start();
     let [working, guessing] = [1, 2].map(|number| Visitor::new(&node, number));
     for visitor in [working, guessing] {
         assert_eq!(api_secret(visitor, "", SECRET), Accepted);
@@ -318,7 +312,7 @@ fn a_failing_script_does_not_lock_out_a_working_one_after_the_secret_has_changed
 fn a_name_without_an_account_is_throttled_like_any_other_but_not_audited() {
     for (entry_point, log_in) in FOR_ACCOUNTS {
         println!("{entry_point}");
-        let node = start("");
+        let node = start();
         exhaust(log_in, Visitor::new(&node, 1), "hunter2");
         exhaust(log_in, Visitor::new(&node, 2), "hunter2");
         assert!(log_in(Visitor::new(&node, 3), "hunter2", "guess").is_throttled());

@@ -224,17 +224,3 @@ fn a_repeated_moderation_adds_no_notice() {
     }
     assert_eq!(chat_history(&node, &room), json!(MODERATED));
 }
-
-#[test]
-fn a_cluster_in_format_2_forwards_retractions_and_rejects_moderation() {
-    let node = TestNode::configured("[cluster]\nformat = 2");
-    let (room, owner, author) = meet(&node);
-    let id = author.say(&room, "m", &body("stays"));
-    let features = owner.features(&room);
-    assert!(!features.contains(MODERATE));
-    assert!(!features.contains(&format!("{RETRACT}#tombstone")));
-    let reply = owner.ask("set", &room, &moderation(&id));
-    assert_eq!(reply.error(), Some("feature-not-implemented"));
-    author.retract(&room, &id).settle();
-    assert_eq!(contents(&owner.archive(&room)), ["stays", "retract"]);
-}

@@ -192,7 +192,7 @@ fn a_room_with_unreadable_messages_does_not_stop_the_accounts() {
     let backup = Backup::of(&node);
     delete_users(&node, &["ann"]);
     node.openfire().delete(&room_path(&room)).ok();
-    node.disk.damage(hearth_store::Keyspace::Archive);
+    node.disk().damage(hearth_store::Keyspace::Archive);
 
     let report = backup
         .try_undelete(&node.api(), &Selection::Missing)

@@ -2,6 +2,7 @@
 
 use super::access::add_rule;
 use super::*;
+use crate::harness::released;
 use crate::harness::user::{PUBSUB, contents, pubsub};
 
 fn as_owner(payload: &str) -> String {
@@ -108,30 +109,18 @@ fn each_deletion_of_a_name_has_its_own_tombstone() {
     );
 }
 
+/// The backup of 0.5 has ann, her shared group Sales, and the room deals with both as members. In the sample, ann has
+/// then lost that affiliation, and all three were deleted.
 #[test]
 fn a_deletion_before_format_6_returns_restricted() {
-    let node = TestNode::configured("[cluster]\nformat = 5");
-    node.create_user("ann");
-    let group =
-        json!({"name": "Sales", "members": ["ann"], "shared": true, "displayName": "Sales"});
-    node.api().post("/groups", group).ok();
-    let room = node.create_room_with(
-        "admin",
-        json!({"members": [jid("ann")], "memberGroups": ["Sales"]}),
-    );
-    let backup = Backup::of(&node);
-    node.openfire()
-        .delete(&format!("{}/members/ann", room_path(&room)))
-        .ok();
-    for path in ["/users/ann", "/groups/Sales", &room_path(&room)] {
-        node.openfire().delete(path).ok();
-    }
+    let node = TestNode::on_sample("5/undelete");
+    let backup = Backup(std::fs::read(released("5/undelete.backup")).unwrap());
 
     assert_has(
         &backup.undelete_missing(&node),
         &["locked out, because it is unknown", "returns unshared"],
     );
-    let room = node.openfire().get(&room_path(&room)).ok();
+    let room = node.openfire().get("/chatrooms/deals").ok();
     assert_eq!(
         json!([room["membersOnly"], room["members"], room["memberGroups"]]),
         json!([false, [], ["Sales"]])
