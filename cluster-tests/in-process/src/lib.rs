@@ -37,6 +37,7 @@ mod password_changes;
 mod patches;
 mod privacy_lists;
 mod proxies;
+mod rest;
 mod restrictions;
 mod retraction;
 mod revocations;

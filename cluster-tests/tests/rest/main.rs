@@ -1,59 +1,15 @@
-//! The REST API over HTTP, one file for each resource.
+//! The tests of the REST API that need a process: for its limits, its memory, its metrics, its log or a restart.
+//! All others are in `cluster-tests/in-process/src/rest`.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
-mod affiliations;
-mod changes;
 mod components;
-mod conditional_requests;
-mod console;
-mod csv_import;
-mod documentation;
-mod federation;
-mod groups;
 mod hostile;
 mod idle;
-mod invitations;
-mod jobs;
-mod keys;
-mod lists;
-mod lockouts;
-mod memberships;
 mod metrics;
-mod pagination;
-mod permissions;
-mod properties;
-mod pubsub;
-mod requests;
-mod room_permissions;
-mod rooms;
-mod rosters;
-mod services;
-mod system;
-mod users;
-mod userservice;
-mod vcards;
+mod restarts;
 
 /// The start of every XML response.
 pub const PROLOG: &str = r#"<?xml version="1.0" encoding="UTF-8" standalone="yes"?>"#;
-
-/// Requests that must fail: method, path, body, and the four parts of the error.
-pub type Refusals<'a> = &'a [(&'a str, &'a str, &'a str, (u16, &'a str, &'a str, &'a str))];
-
-/// Sends each request twice, accepting XML and JSON, and expects its error.
-#[track_caller]
-pub fn assert_refused(node: &cluster_tests::Node, refusals: Refusals) {
-    for (method, path, body, (status, exception, message, resource)) in refusals {
-        for client in [node.client().xml(), node.client().json()] {
-            let response = if body.is_empty() {
-                client.send(method, path, None)
-            } else {
-                client.body(method, path, body)
-            };
-            eprintln!("{method} {path} {body}"); // shown only if the test fails
-            response.assert_error(*status, exception, message, resource);
-        }
-    }
-}
 
 /// Creates users with the password `secret`.
 #[track_caller]

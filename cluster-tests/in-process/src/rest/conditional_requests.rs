@@ -1,8 +1,9 @@
 //! Entity tags and conditional requests.
 
-use cluster_tests::{Client, Node, Response};
+use cluster_tests::{Client, Response};
 
-use crate::users;
+use super::users;
+use crate::harness::TestNode;
 
 /// The ETag of a path, requested the way `curl --etag-compare` does the first time.
 #[track_caller]
@@ -70,8 +71,8 @@ const ITEMS: &[(&str, Write<'static>, Write<'static>)] = &[
     ),
 ];
 
-fn populated_node() -> Node {
-    let node = Node::start();
+fn populated_node() -> TestNode {
+    let node = TestNode::start();
     users(&node, &["ann", "bob"]);
     let client = node.client();
     let vcard = "<vCard xmlns='vcard-temp'><FN>Ann</FN></vCard>";

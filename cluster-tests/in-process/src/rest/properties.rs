@@ -1,8 +1,9 @@
 //! System properties.
 
-use cluster_tests::{Node, rest::Client};
+use cluster_tests::rest::Client;
 
-use crate::PROLOG;
+use super::PROLOG;
+use crate::harness::TestNode;
 
 const PATH: &str = "/system/properties";
 const UNKNOWN: (u16, &str, &str) = (404, "PropertyNotFoundException", "Could not find property");
@@ -20,7 +21,7 @@ fn json(key: &str, value: &str) -> String {
 
 #[test]
 fn a_property_is_created_read_updated_and_deleted() {
-    let node = Node::start();
+    let node = TestNode::start();
     let (xml, client) = (node.client().xml(), node.client().json());
     assert_not_found(&client, "GET", "lamp.color");
     client
@@ -73,7 +74,7 @@ fn a_property_is_created_read_updated_and_deleted() {
 
 #[test]
 fn keys_are_stored_without_a_trailing_dot_or_surrounding_space() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client().json();
     for (given, stored) in [
         ("dot.", "dot"),
@@ -102,7 +103,7 @@ fn keys_are_stored_without_a_trailing_dot_or_surrounding_space() {
 
 #[test]
 fn deleting_a_property_deletes_its_children() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client().json();
     for key in ["t", "t.a", "t.a.b", "tt", "u.a"] {
         client
@@ -132,7 +133,7 @@ fn deleting_a_property_deletes_its_children() {
 
 #[test]
 fn an_update_is_checked_in_order() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client().json();
     let mismatch = "Path property name and entity property name doesn't match";
     client
@@ -183,7 +184,7 @@ fn an_update_is_checked_in_order() {
 
 #[test]
 fn bad_properties_are_refused() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client().json();
     let long = |n: usize| "x".repeat(n);
     for body in [
@@ -247,7 +248,7 @@ fn bad_properties_are_refused() {
 
 #[test]
 fn the_list_has_the_effective_values_in_order() {
-    let node = Node::start();
+    let node = TestNode::start();
     let (xml, client) = (node.client().xml(), node.client().json());
     client
         .body("POST", PATH, &json("Zed", "1"))
@@ -326,7 +327,7 @@ fn the_list_has_the_effective_values_in_order() {
 
 #[test]
 fn secrets_are_masked_and_the_mask_is_refused_as_a_value() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client().json();
     client.set_property("xmpp.relay.secret", "sesame");
     client
@@ -354,7 +355,7 @@ fn secrets_are_masked_and_the_mask_is_refused_as_a_value() {
         .get("/system/properties/mail.smtp.Password")
         .assert_body(&json("mail.smtp.Password", "***"));
     assert!(!client.get("/logs/security").text().contains("hunter2"));
-    let clear = Node::configured("[rest]\nmask_secrets = false\n");
+    let clear = TestNode::configured("[rest]\nmask_secrets = false\n");
     let client = clear.client().json();
     client.set_property("xmpp.relay.secret", "sesame");
     client
@@ -364,10 +365,10 @@ fn secrets_are_masked_and_the_mask_is_refused_as_a_value() {
 
 #[test]
 fn the_secret_is_never_empty() {
-    let node = Node::start();
+    let node = TestNode::start();
     let (client, admin) = (
         node.client().json(),
-        node.anonymous_client()
+        node.http()
             .json()
             .basic("admin", cluster_tests::node::PASSWORD),
     );
@@ -375,15 +376,13 @@ fn the_secret_is_never_empty() {
     let stored = || admin.absolute("GET", own_path, None).value()["value"].clone();
     client.set_property("plugin.restapi.secret", "other-secret");
     assert_eq!(client.get(PATH).status, 401);
-    let other = node
-        .anonymous_client()
-        .header("Authorization", "other-secret");
+    let other = node.http().header("Authorization", "other-secret");
     other
         .absolute("DELETE", &format!("{own_path}?recursive=true"), None)
         .assert_status(200);
     for offered in ["other-secret", "", " ", "***"] {
         assert_eq!(
-            node.anonymous_client()
+            node.http()
                 .header("Authorization", offered)
                 .get(PATH)
                 .status,
@@ -395,20 +394,17 @@ fn the_secret_is_never_empty() {
     admin.set_property("plugin.restapi.secret", "");
     assert_eq!(stored(), "***");
     assert_eq!(
-        node.anonymous_client()
-            .header("Authorization", "")
-            .get(PATH)
-            .status,
+        node.http().header("Authorization", "").get(PATH).status,
         401
     );
 }
 
 #[test]
 fn dynamic_properties_take_effect_at_once() {
-    let node = Node::start();
+    let node = TestNode::start();
     let (client, admin) = (
         node.client().json(),
-        node.anonymous_client()
+        node.http()
             .json()
             .basic("admin", cluster_tests::node::PASSWORD),
     );
@@ -424,7 +420,7 @@ fn dynamic_properties_take_effect_at_once() {
     assert_eq!(
         (
             admin.get(PATH).status,
-            node.anonymous_client().get("/system/liveness").status
+            node.http().get("/system/liveness").status
         ),
         (403, 200)
     );
@@ -432,7 +428,7 @@ fn dynamic_properties_take_effect_at_once() {
 
 #[test]
 fn a_missing_value_deletes_if_that_is_configured() {
-    let node = Node::configured("[rest]\nnull_property_deletes = true\n");
+    let node = TestNode::configured("[rest]\nnull_property_deletes = true\n");
     let client = node.client().json();
     client
         .body("POST", PATH, &json("t", "1"))

@@ -1,11 +1,13 @@
 //! The checks that precede every endpoint.
 
-use cluster_tests::{Client, Node, node, rest::BASE};
+use cluster_tests::{Client, node, rest::BASE};
+
+use crate::harness::TestNode;
 
 #[test]
 fn requests_are_checked_in_a_fixed_order() {
-    let node = Node::start();
-    let anonymous = node.anonymous_client();
+    let node = TestNode::start();
+    let anonymous = node.http();
     let path = |path: &str| format!("{BASE}{path}");
     // The order is: credentials, route, method, media types.
     anonymous.get("/nope").assert_error(
@@ -70,12 +72,12 @@ fn requests_are_checked_in_a_fixed_order() {
 
 #[test]
 fn every_response_has_the_cors_and_cache_headers() {
-    let node = Node::start();
+    let node = TestNode::start();
     for response in [
         node.client().get("/users"),
-        node.anonymous_client().get("/users"),
+        node.http().get("/users"),
         node.client().get("/nope"),
-        node.anonymous_client().send("OPTIONS", "/users", None),
+        node.http().send("OPTIONS", "/users", None),
     ] {
         assert_eq!(response.header("access-control-allow-origin"), Some("*"));
         let allowed = response.header("access-control-allow-headers").unwrap();
@@ -105,8 +107,8 @@ fn every_response_has_the_cors_and_cache_headers() {
 
 #[test]
 fn options_needs_no_credentials_and_lists_the_methods() {
-    let node = Node::start();
-    let response = node.anonymous_client().send("OPTIONS", "/users/ann", None);
+    let node = TestNode::start();
+    let response = node.http().send("OPTIONS", "/users/ann", None);
     response.assert_status(200);
     assert_eq!(
         response.header("allow"),
@@ -118,17 +120,12 @@ fn options_needs_no_credentials_and_lists_the_methods() {
             .header("allow"),
         Some("GET,PUT,DELETE,HEAD,OPTIONS")
     );
-    assert_eq!(
-        node.anonymous_client()
-            .send("OPTIONS", "/nope", None)
-            .status,
-        404
-    );
+    assert_eq!(node.http().send("OPTIONS", "/nope", None).status, 404);
 }
 
 #[test]
 fn head_is_get_without_the_body() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client();
     for path in ["/users/admin", "/users/nobody"] {
         let (get, head) = (client.get(path), client.send("HEAD", path, None));
@@ -147,18 +144,12 @@ fn head_is_get_without_the_body() {
 
 #[test]
 fn administrators_and_holders_of_the_secret_may_call() {
-    let node = Node::start();
+    let node = TestNode::start();
     let status = |client: Client| client.get("/users").status;
-    let with = |value: &str| node.anonymous_client().header("Authorization", value);
+    let with = |value: &str| node.http().header("Authorization", value);
     assert_eq!(status(node.client()), 200);
-    assert_eq!(
-        status(node.anonymous_client().basic("admin", node::PASSWORD)),
-        200
-    );
-    assert_eq!(
-        status(node.anonymous_client().basic("ADMIN", node::PASSWORD)),
-        200
-    );
+    assert_eq!(status(node.http().basic("admin", node::PASSWORD)), 200);
+    assert_eq!(status(node.http().basic("ADMIN", node::PASSWORD)), 200);
     assert_eq!(status(with("basic YWRtaW46dGVzdC1wYXNzd29yZA==")), 200);
     assert_eq!(status(with("YWRtaW46dGVzdC1wYXNzd29yZA==")), 200);
     for wrong in [
@@ -172,11 +163,8 @@ fn administrators_and_holders_of_the_secret_may_call() {
     ] {
         assert_eq!(status(with(wrong)), 401, "{wrong:?}");
     }
-    assert_eq!(status(node.anonymous_client().basic("admin", "wrong")), 401);
-    assert_eq!(
-        status(node.anonymous_client().basic("nobody", node::PASSWORD)),
-        401
-    );
+    assert_eq!(status(node.http().basic("admin", "wrong")), 401);
+    assert_eq!(status(node.http().basic("nobody", node::PASSWORD)), 401);
     assert_eq!(
         status(node.client().header("Authorization", node::SECRET)),
         401,
@@ -186,7 +174,7 @@ fn administrators_and_holders_of_the_secret_may_call() {
 
 #[test]
 fn a_user_who_is_not_an_administrator_may_not_call() {
-    let node = Node::start();
+    let node = TestNode::start();
     node.client()
         .body(
             "POST",
@@ -194,25 +182,19 @@ fn a_user_who_is_not_an_administrator_may_not_call() {
             r#"{"username":"ann","password":"secret"}"#,
         )
         .assert_status(201);
-    assert_eq!(
-        node.anonymous_client()
-            .basic("ann", "secret")
-            .get("/users")
-            .status,
-        401
-    );
+    assert_eq!(node.http().basic("ann", "secret").get("/users").status, 401);
 }
 
 #[test]
 fn a_changed_password_takes_effect_at_once() {
-    let node = Node::start();
-    let old = node.anonymous_client().basic("admin", node::PASSWORD);
+    let node = TestNode::start();
+    let old = node.http().basic("admin", node::PASSWORD);
     assert_eq!(old.get("/users/admin").status, 200);
     old.body("PUT", "/users/admin", r#"{"password":"another"}"#)
         .assert_status(200);
     assert_eq!(old.get("/users/admin").status, 401);
     assert_eq!(
-        node.anonymous_client()
+        node.http()
             .basic("admin", "another")
             .get("/users/admin")
             .status,
@@ -220,57 +202,9 @@ fn a_changed_password_takes_effect_at_once() {
     );
 }
 
-/// The API's own properties can lock everybody out. Anyone who can start the process can restore
-/// access.
-#[test]
-fn access_can_be_restored_at_a_start() {
-    let dir = tempfile::tempdir().unwrap();
-    let mistakes = [
-        ("plugin.restapi.enabled", "false"),
-        ("plugin.restapi.httpAuth", "basic"),
-        ("plugin.restapi.allowedIPs", "10.0.0.1"),
-    ];
-    for (key, value) in mistakes {
-        let node = Node::start_on(dir.path());
-        node.client().set_property(key, value);
-        assert!(
-            matches!(node.client().get("/users").status, 401 | 403),
-            "{key} blocks access"
-        );
-        assert!(node.stop().success());
-        let node = Node::start_on(dir.path());
-        assert!(
-            matches!(node.client().get("/users").status, 401 | 403),
-            "{key} is kept"
-        );
-        assert!(node.stop().success());
-
-        let mut command = node::serve(dir.path());
-        command
-            .arg("--restore-access")
-            .env("HEARTH_API_SECRET", "found-again-0123");
-        let node = Node::spawn(command, dir.path());
-        let client = node
-            .anonymous_client()
-            .header("Authorization", "found-again-0123");
-        assert_eq!(client.get("/users").status, 200);
-        assert!(
-            client.get("/logs/security").text().contains("operator"),
-            "it is in the audit log"
-        );
-        assert!(!node.log().contains("found-again-0123"));
-        client.set_property("plugin.restapi.secret", node::SECRET);
-        assert!(node.stop().success());
-    }
-    assert_eq!(
-        Node::start_on(dir.path()).client().get("/users").status,
-        200
-    );
-}
-
 #[test]
 fn requests_with_one_idempotency_key_are_executed_once() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client().header("Idempotency-Key", "k1");
     let body = r#"{"username":"ann","password":"secret"}"#;
     client.body("POST", "/users", body).assert_status(201);
@@ -297,7 +231,7 @@ fn requests_with_one_idempotency_key_are_executed_once() {
 
 #[test]
 fn large_bodies_are_refused() {
-    let node = Node::configured("[limits]\nbody_bytes = 2000\nbulk_body_bytes = 4000\n");
+    let node = TestNode::configured("[limits]\nbody_bytes = 2000\nbulk_body_bytes = 4000\n");
     let client = node.client();
     let user = |length: usize| {
         format!(

@@ -1,19 +1,20 @@
 //! The legacy User Service.
 
-use cluster_tests::{Client, Node, Response, node::SECRET};
+use cluster_tests::{Client, Response, node::SECRET};
 
-use crate::{json, users};
+use super::{json, users};
+use crate::harness::TestNode;
 
 const CURRENT: &str = "/plugins/restapi/v1/userservice";
 const FORM: &str = "application/x-www-form-urlencoded";
 
 /// Sends a `GET` with the secret to the current path.
-fn call(node: &Node, query: &str) -> String {
-    result_line(&node.anonymous_client().absolute(
-        "GET",
-        &format!("{CURRENT}?secret={SECRET}&{query}"),
-        None,
-    ))
+fn call(node: &TestNode, query: &str) -> String {
+    result_line(
+        &node
+            .http()
+            .absolute("GET", &format!("{CURRENT}?secret={SECRET}&{query}"), None),
+    )
 }
 
 #[track_caller]
@@ -37,7 +38,7 @@ const OK: &str = "<result>ok</result>";
 
 #[test]
 fn non_ascii_characters_in_a_query_need_not_be_encoded() {
-    let node = Node::start();
+    let node = TestNode::start();
     assert_eq!(call(&node, "type=add&username=li&password=x&name=李"), OK);
     let li = node.client().json().get("/users/li").value();
     assert_eq!(li["name"], "李");
@@ -45,8 +46,8 @@ fn non_ascii_characters_in_a_query_need_not_be_encoded() {
 
 #[test]
 fn it_has_three_paths_and_two_methods() {
-    let node = Node::start();
-    let anonymous = node.anonymous_client();
+    let node = TestNode::start();
+    let anonymous = node.http();
     let groups = "<result></result>";
     for path in [
         CURRENT,
@@ -96,28 +97,21 @@ fn it_has_three_paths_and_two_methods() {
 
 #[test]
 fn only_the_secret_authenticates() {
-    let node = Node::start();
+    let node = TestNode::start();
     let refused = error("RequestNotAuthorised");
     let with = |client: Client, query: &str| {
         result_line(&client.absolute("GET", &format!("{CURRENT}?{query}"), None))
     };
-    assert_eq!(with(node.anonymous_client(), "type=grouplist"), refused);
+    assert_eq!(with(node.http(), "type=grouplist"), refused);
+    assert_eq!(with(node.http(), "type=grouplist&secret="), refused);
     assert_eq!(
-        with(node.anonymous_client(), "type=grouplist&secret="),
-        refused
-    );
-    assert_eq!(
-        with(
-            node.anonymous_client(),
-            "type=grouplist&secret=Test-secret-0123"
-        ),
+        with(node.http(), "type=grouplist&secret=Test-secret-0123"),
         refused
     );
     assert_eq!(with(node.client(), "type=grouplist"), refused);
     assert_eq!(
         with(
-            node.anonymous_client()
-                .basic("admin", cluster_tests::node::PASSWORD),
+            node.http().basic("admin", cluster_tests::node::PASSWORD),
             "type=grouplist"
         ),
         refused
@@ -126,9 +120,9 @@ fn only_the_secret_authenticates() {
 
 #[test]
 fn it_can_be_disabled() {
-    let node = Node::configured("[userservice]\nenabled = false\n");
+    let node = TestNode::configured("[userservice]\nenabled = false\n");
     let call = |path: &str| {
-        node.anonymous_client().absolute(
+        node.http().absolute(
             "GET",
             &format!("{path}?type=grouplist&secret={SECRET}"),
             None,
@@ -151,10 +145,10 @@ fn it_can_be_disabled() {
 
 #[test]
 fn properties_enable_it_and_restrict_its_callers() {
-    let node = Node::start();
+    let node = TestNode::start();
     let set = |key: &str, value: &str| node.client().set_property(key, value);
     set("plugin.userservice.enabled", "false");
-    let response = node.anonymous_client().absolute(
+    let response = node.http().absolute(
         "GET",
         &format!("{CURRENT}?type=grouplist&secret={SECRET}"),
         None,
@@ -171,7 +165,7 @@ fn properties_enable_it_and_restrict_its_callers() {
 
 #[test]
 fn its_changes_are_in_the_audit_log_without_secrets() {
-    let node = Node::start();
+    let node = TestNode::start();
     assert_eq!(
         call(
             &node,
@@ -179,9 +173,9 @@ fn its_changes_are_in_the_audit_log_without_secrets() {
         ),
         OK
     );
-    let wrong =
-        node.anonymous_client()
-            .absolute("GET", &format!("{CURRENT}?secret=wrong-word"), None);
+    let wrong = node
+        .http()
+        .absolute("GET", &format!("{CURRENT}?secret=wrong-word"), None);
     assert_eq!(wrong.status, 200);
     let log = json(&node, "/logs/security");
     for expected in [
@@ -200,7 +194,7 @@ fn its_changes_are_in_the_audit_log_without_secrets() {
 
 #[test]
 fn missing_and_unknown_parameters_are_refused() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira"]);
     for query in [
         "",
@@ -254,7 +248,7 @@ fn missing_and_unknown_parameters_are_refused() {
 
 #[test]
 fn a_user_is_added_updated_locked_and_deleted() {
-    let node = Node::start();
+    let node = TestNode::start();
     assert_eq!(
         call(
             &node,
@@ -311,9 +305,7 @@ fn a_user_is_added_updated_locked_and_deleted() {
         call(&node, "type=delete&username=ann%20lee"),
         error("UserNotFoundException")
     );
-    let admin = node
-        .anonymous_client()
-        .basic("admin", cluster_tests::node::PASSWORD);
+    let admin = node.http().basic("admin", cluster_tests::node::PASSWORD);
     assert_eq!(call(&node, "type=disable&username=admin"), OK);
     assert_eq!(admin.get("/users").status, 401);
     assert_eq!(call(&node, "type=enable&username=admin"), OK);
@@ -323,17 +315,14 @@ fn a_user_is_added_updated_locked_and_deleted() {
         OK
     );
     assert_eq!(
-        node.anonymous_client()
-            .basic("admin", "another")
-            .get("/users")
-            .status,
+        node.http().basic("admin", "another").get("/users").status,
         200
     );
 }
 
 #[test]
 fn the_groups_of_a_user_are_replaced_but_admins_stay() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira"]);
     node.client()
         .body("POST", "/groups", r#"{"name":"Led","admins":["mira"]}"#)
@@ -352,7 +341,7 @@ fn the_groups_of_a_user_are_replaced_but_admins_stay() {
 
 #[test]
 fn contacts_are_added_replaced_and_removed() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira", "ann"]);
     node.client()
         .body(

@@ -1,14 +1,15 @@
 //! Affiliations with a chat room.
 
-use cluster_tests::{Client, Node, Response};
+use cluster_tests::{Client, Response};
 
-use crate::PROLOG;
+use super::PROLOG;
+use crate::harness::TestNode;
 
 const GROUP_JID: &str = "adnmqp8=@example.org/695c6ae413c00446733d926ccadefd8b";
 const DELETE: &str = "Could not delete affiliation";
 
-fn start() -> (Node, Client) {
-    let node = Node::start();
+fn start() -> (TestNode, Client) {
+    let node = TestNode::start();
     let client = node.client();
     client
         .body(

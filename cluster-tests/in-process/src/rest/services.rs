@@ -1,14 +1,13 @@
 //! Chat services.
 
-use cluster_tests::Node;
-
-use crate::PROLOG;
+use super::PROLOG;
+use crate::harness::TestNode;
 
 const CREATE: &str = "Could not create the chat service";
 
 #[test]
 fn the_default_service_exists_from_the_start() {
-    let node = Node::start();
+    let node = TestNode::start();
     node.client().get("/chatservices").assert_body(&format!(
         "{PROLOG}<chatServices><chatService><serviceName>conference</serviceName><description>Public Chatrooms</description>\
          <hidden>false</hidden></chatService></chatServices>"
@@ -19,7 +18,7 @@ fn the_default_service_exists_from_the_start() {
 
 #[test]
 fn services_are_created_and_listed_by_name() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client();
     client
         .body(
@@ -49,7 +48,7 @@ fn services_are_created_and_listed_by_name() {
 
 #[test]
 fn a_duplicate_name_is_refused() {
-    let node = Node::start();
+    let node = TestNode::start();
     for name in ["conference", "Conference", "conference.example.org"] {
         let body = format!(r#"{{"serviceName":"{name}"}}"#);
         node.client()
@@ -61,7 +60,7 @@ fn a_duplicate_name_is_refused() {
 
 #[test]
 fn bad_services_are_refused() {
-    let node = Node::start();
+    let node = TestNode::start();
     for body in [
         r#"{"description":"x"}"#,
         r#"{"serviceName":""}"#,

@@ -1,15 +1,14 @@
 //! The groups of a user.
 
-use cluster_tests::Node;
-
-use crate::{PROLOG, assert_refused, json, users};
+use super::{PROLOG, assert_refused, json, users};
+use crate::harness::TestNode;
 
 const ILLEGAL: &str = "IllegalArgumentException";
 const ADD: &str = "Could not add user to groups";
 
 #[test]
 fn adding_a_user_creates_missing_groups() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira"]);
     let client = node.client();
     client
@@ -42,7 +41,7 @@ fn adding_a_user_creates_missing_groups() {
 
 #[test]
 fn every_form_of_the_list_is_read() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira"]);
     let shapes = [
         (r#"{"groupnames":["A","B"]}"#, 2),
@@ -81,7 +80,7 @@ fn every_form_of_the_list_is_read() {
 
 #[test]
 fn joining_does_not_demote_and_leaving_removes_any_role() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira"]);
     node.client()
         .body("POST", "/groups", r#"{"name":"Crew","admins":["mira"]}"#)
@@ -101,7 +100,7 @@ fn joining_does_not_demote_and_leaving_removes_any_role() {
 
 #[test]
 fn groups_may_contain_unknown_users() {
-    let node = Node::start();
+    let node = TestNode::start();
     node.client()
         .body("POST", "/groups", r#"{"name":"Crew","members":["future"]}"#)
         .assert_status(201);
@@ -123,7 +122,7 @@ fn groups_may_contain_unknown_users() {
 
 #[test]
 fn bad_memberships_are_refused() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira"]);
     node.client()
         .post("/users/mira/groups/Crew")

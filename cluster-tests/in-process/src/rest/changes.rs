@@ -1,9 +1,10 @@
 //! The change feed.
 
-use cluster_tests::{Client, Node, Response};
+use cluster_tests::{Client, Response};
 use serde_json::Value;
 
-use crate::users;
+use super::users;
+use crate::harness::TestNode;
 
 const CHANGES: &str = "/hearth/v1/changes";
 
@@ -31,7 +32,7 @@ fn position(client: &Client) -> String {
 
 #[test]
 fn the_feed_reports_changes_since_a_list_was_read() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client().json();
     assert_eq!(client.get("/users").header("hearth-position"), None);
     let from = position(&client);
@@ -67,7 +68,7 @@ fn the_feed_reports_changes_since_a_list_was_read() {
 
 #[test]
 fn a_long_poll_and_a_stream_deliver_a_change_immediately() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client().json();
     let from = position(&client);
     let mut stream = node
@@ -98,7 +99,7 @@ fn a_long_poll_and_a_stream_deliver_a_change_immediately() {
 
 #[test]
 fn an_api_key_sees_only_changes_within_its_scopes() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client().json();
     let from = position(&client);
     let body = br#"{"name":"portal","scopes":["groups:read"],"expires":null}"#;
@@ -106,10 +107,7 @@ fn an_api_key_sees_only_changes_within_its_scopes() {
     let made = made.value();
     let key = made["key"].as_str().unwrap();
     let bearer = format!("Bearer {key}");
-    let portal = node
-        .anonymous_client()
-        .json()
-        .header("Authorization", &bearer);
+    let portal = node.http().json().header("Authorization", &bearer);
     users(&node, &["ann"]);
     client.post("/users/ann/groups/crew").assert_status(201);
     let seen = read(&portal, &format!("?after={from}"));
@@ -130,7 +128,7 @@ fn an_api_key_sees_only_changes_within_its_scopes() {
 
 #[test]
 fn an_expired_position_is_refused() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client().json();
     let now = position(&client);
     let gone = read(&client, "?after=aaaaaa-5");

@@ -4,13 +4,15 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
-use cluster_tests::{Node, node::SECRET, rest::BASE, rest::parse};
+use cluster_tests::{node::SECRET, rest::BASE, rest::parse};
+
+use crate::harness::TestNode;
 
 /// Enough rooms for a list that is sent in several chunks.
 const ROOMS: usize = 200;
 
-fn start() -> Node {
-    let node = Node::start();
+fn start() -> TestNode {
+    let node = TestNode::start();
     let room = |n| format!(r#"{{"roomName":"room{n}","publicRoom":true}}"#);
     let rooms: Vec<String> = (0..ROOMS).map(room).collect();
     let body = format!(r#"{{"chatRooms":[{}]}}"#, rooms.join(","));
@@ -32,7 +34,7 @@ mod timing {
     #[test]
     fn a_long_list_does_not_wait_for_delayed_acks() {
         let node = start();
-        let mut stream = TcpStream::connect(&node.address).unwrap();
+        let mut stream = TcpStream::connect(node.rest_address()).unwrap();
         let mut answer = || {
             let begin = Instant::now();
             stream
@@ -59,7 +61,7 @@ fn lists_have_no_chunks_for_http_1_0() {
     let node = start();
     for path in ["/groups", "/chatrooms"] {
         let whole = node.client().json().get(path).text();
-        let mut stream = TcpStream::connect(&node.address).unwrap();
+        let mut stream = TcpStream::connect(node.rest_address()).unwrap();
         stream
             .write_all(raw_request(path, "1.0").as_bytes())
             .unwrap();
@@ -73,7 +75,7 @@ fn lists_have_no_chunks_for_http_1_0() {
 
 #[test]
 fn a_short_list_has_a_content_length() {
-    let node = Node::start();
+    let node = TestNode::start();
     let list = node.client().json().get("/groups");
     assert_eq!(list.header("content-length"), Some("13"));
     let head = node.client().json().send("HEAD", "/groups", None);

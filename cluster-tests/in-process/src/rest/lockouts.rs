@@ -1,15 +1,12 @@
 //! Lockouts.
 
-use cluster_tests::Node;
-
-use crate::{assert_refused, users};
+use super::{assert_refused, users};
+use crate::harness::TestNode;
 
 #[test]
 fn a_locked_account_cannot_log_in_until_it_is_unlocked() {
-    let node = Node::start();
-    let admin = node
-        .anonymous_client()
-        .basic("admin", cluster_tests::node::PASSWORD);
+    let node = TestNode::start();
+    let admin = node.http().basic("admin", cluster_tests::node::PASSWORD);
     assert_eq!(admin.get("/users").status, 200);
     let client = node.client();
     client.post("/lockouts/ADMIN").assert_status(201);
@@ -22,11 +19,9 @@ fn a_locked_account_cannot_log_in_until_it_is_unlocked() {
 
 #[test]
 fn a_lockout_is_renamed_and_deleted_with_its_account() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client();
-    let admin = node
-        .anonymous_client()
-        .basic("admin", cluster_tests::node::PASSWORD);
+    let admin = node.http().basic("admin", cluster_tests::node::PASSWORD);
     // The role does not pass to a new account either.
     let grant_role = || {
         let list = r#"{"key":"admin.authorizedJIDs","value":"admin@example.org"}"#;
@@ -68,7 +63,7 @@ fn a_lockout_is_renamed_and_deleted_with_its_account() {
 
 #[test]
 fn only_existing_accounts_can_be_locked() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira"]);
     let unknown = |name| (404, "UserNotFoundException", "Could not get user", name);
     assert_refused(

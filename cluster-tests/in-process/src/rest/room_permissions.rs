@@ -1,8 +1,9 @@
 //! Who may create rooms, the related properties, and the audit log entries for rooms.
 
-use cluster_tests::{Client, Node, Response};
+use cluster_tests::{Client, Response};
 
-use crate::users;
+use super::users;
+use crate::harness::TestNode;
 
 const CREATE: &str = "Could not create the channel";
 
@@ -23,7 +24,7 @@ fn post(client: &Client, name: &str, owner: &str) -> Response {
 
 #[test]
 fn only_some_users_may_create_rooms() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client();
     users(&node, &["ann", "bob"]);
     client
@@ -91,7 +92,7 @@ fn assert_put_and_bulk_refused(client: &Client) {
 
 #[test]
 fn names_of_destroyed_rooms_can_be_reserved() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client();
     set(&client, "xmpp.muc.room.retireOnDeletion", "true");
     post(&client, "tea", "ann").assert_status(201);
@@ -108,7 +109,7 @@ fn names_of_destroyed_rooms_can_be_reserved() {
 
 #[test]
 fn creating_missing_services_can_be_disabled() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client();
     client.set_property(
         "plugin.restapi.muc.create-missing-services.enabled",
@@ -138,7 +139,7 @@ fn creating_missing_services_can_be_disabled() {
 
 #[test]
 fn a_bulk_request_with_one_idempotency_key_is_executed_once() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client().json().header("Idempotency-Key", "k");
     let body = r#"{"chatRooms":[{"roomName":"tea"},{"roomName":"a b"}]}"#;
     let first = client.body("POST", "/chatrooms/bulk", body);
@@ -152,7 +153,7 @@ fn a_bulk_request_with_one_idempotency_key_is_executed_once() {
 
 #[test]
 fn changes_are_in_the_audit_log() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client();
     client
         .body("POST", "/groups", r#"{"name":"Crew","description":"d"}"#)

@@ -1,17 +1,18 @@
 //! CSV user import.
 
-use cluster_tests::{Node, Response};
+use cluster_tests::Response;
 use serde_json::{Value, json};
 
-use crate::users;
+use super::users;
+use crate::harness::TestNode;
 
-fn send(node: &Node, query: &str, list: &[u8]) -> Response {
+fn send(node: &TestNode, query: &str, list: &[u8]) -> Response {
     let path = format!("/hearth/v1/users?{query}");
     let body = Some(("text/csv", list));
     node.client().absolute("POST", &path, body)
 }
 
-fn import(node: &Node, query: &str, list: &[u8]) -> Value {
+fn import(node: &TestNode, query: &str, list: &[u8]) -> Value {
     let response = send(node, query, list);
     assert_eq!(response.status, 200, "{}", response.text());
     response.value()
@@ -19,7 +20,7 @@ fn import(node: &Node, query: &str, list: &[u8]) -> Value {
 
 #[test]
 fn an_import_creates_updates_and_locks_users() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["ann", "bob", "cyd"]);
     node.client()
         .post("/users/ann/groups/Day")
@@ -52,7 +53,7 @@ fn an_import_creates_updates_and_locks_users() {
 
 #[test]
 fn an_incomplete_list_removes_no_users() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["ann", "bob", "cyd", "dan", "eve", "fay", "gus"]);
     let left = send(&node, "absent=delete", b"user\nann\n");
     assert_eq!(left.status, 400);

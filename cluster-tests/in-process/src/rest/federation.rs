@@ -5,15 +5,16 @@
 use std::thread;
 use std::time::Duration;
 
-use cluster_tests::browser::Browser;
 use cluster_tests::metrics::Scrape;
-use cluster_tests::{Node, Response, wait_for};
+use cluster_tests::{Response, wait_for};
 use serde_json::{Value, json};
+
+use crate::harness::TestNode;
 
 const ILLEGAL: &str = "IllegalArgumentException";
 const GATEWAY: &str = "[federation]\nlisten = \"127.0.0.1:0\"\n";
 
-fn own(node: &Node, method: &str, path: &str, body: Option<Value>) -> Response {
+fn own(node: &TestNode, method: &str, path: &str, body: Option<Value>) -> Response {
     let body = body.map(|body| body.to_string());
     let body = body
         .as_ref()
@@ -22,7 +23,7 @@ fn own(node: &Node, method: &str, path: &str, body: Option<Value>) -> Response {
     client.absolute(method, &format!("/hearth/v1{path}"), body)
 }
 
-fn set(node: &Node, domain: &str, rule: Value) -> Response {
+fn set(node: &TestNode, domain: &str, rule: Value) -> Response {
     own(
         node,
         "PUT",
@@ -31,11 +32,11 @@ fn set(node: &Node, domain: &str, rule: Value) -> Response {
     )
 }
 
-fn rules(node: &Node) -> Value {
+fn rules(node: &TestNode) -> Value {
     own(node, "GET", "/federation/domains", None).value()["domains"].take()
 }
 
-fn check(node: &Node, domain: &str) -> Response {
+fn check(node: &TestNode, domain: &str) -> Response {
     own(
         node,
         "POST",
@@ -45,8 +46,8 @@ fn check(node: &Node, domain: &str) -> Response {
 }
 
 /// A gateway that allows no domain, once the cluster has recorded it.
-fn gateway() -> Node {
-    let node = Node::configured(GATEWAY);
+fn gateway() -> TestNode {
+    let node = TestNode::configured(GATEWAY);
     wait_for("the node to be a gateway", Duration::from_secs(60), || {
         let report = check(&node, "partner.example").value();
         match report["steps"][0]["ok"] == true {
@@ -59,7 +60,7 @@ fn gateway() -> Node {
 
 #[test]
 fn a_rule_is_set_replaced_and_deleted() {
-    let node = Node::start();
+    let node = TestNode::start();
     set(
         &node,
         "Partner.example",
@@ -80,7 +81,7 @@ fn a_rule_is_set_replaced_and_deleted() {
     own(&node, "DELETE", path, None).assert_status(200);
     assert_eq!(rules(&node), json!([denied]));
 
-    let audit = crate::json(&node, "/logs/security");
+    let audit = super::json(&node, "/logs/security");
     for action in ["set", "deleted"] {
         let summary = format!("{action} the federation rule for partner.example");
         assert!(audit.contains(&summary), "{summary}: {audit}");
@@ -89,7 +90,7 @@ fn a_rule_is_set_replaced_and_deleted() {
 
 #[test]
 fn invalid_domains_and_bodies_are_rejected() {
-    let node = Node::start();
+    let node = TestNode::start();
     for domain in ["*.partner.example", "ann@partner.example"] {
         let message = format!(
             "{domain:?} is not a domain; use a name such as example.org, which covers its subdomains"
@@ -119,7 +120,7 @@ fn invalid_domains_and_bodies_are_rejected() {
 
 #[test]
 fn a_domain_without_a_rule_of_its_own_is_not_found() {
-    let node = Node::start();
+    let node = TestNode::start();
     set(&node, "partner.example", json!({ "policy": "deny" })).assert_status(200);
     let exception = "FederationRuleNotFoundException";
     let message = "There is no federation rule for this domain";
@@ -138,7 +139,7 @@ fn a_domain_without_a_rule_of_its_own_is_not_found() {
 
 #[test]
 fn our_services_and_components_cannot_have_a_rule() {
-    let node = Node::start();
+    let node = TestNode::start();
     let component = json!({ "name": "irc", "secret": "secret" });
     own(&node, "POST", "/components", Some(component)).assert_status(201);
     let message = "The domain belongs to a component or to a service of this server";
@@ -151,7 +152,7 @@ fn our_services_and_components_cannot_have_a_rule() {
 #[test]
 #[ignore = "long"]
 fn there_are_at_most_10000_rules() {
-    let (node, deny) = (Node::start(), json!({ "policy": "deny" }));
+    let (node, deny) = (TestNode::start(), json!({ "policy": "deny" }));
     let client = node.client();
     thread::scope(|scope| {
         for writer in 0..50 {
@@ -168,13 +169,13 @@ fn there_are_at_most_10000_rules() {
     let message = "there are too many federation rules: the limit is 10000";
     set(&node, "partner.example", deny).assert_error(409, "TooManyException", message, "domains");
     set(&node, "d0-0.example", json!({ "policy": "push" })).assert_status(200);
-    let page = Browser::logged_in(&node).page("federation");
+    let page = node.console().page("federation");
     assert!(page.contains("Next page") && page.matches("value=\"delete\"").count() == 50);
 }
 
 #[test]
 fn a_check_fails_at_the_configuration_unless_the_node_is_a_gateway() {
-    let node = Node::start();
+    let node = TestNode::start();
     let response = check(&node, "partner.example");
     assert_eq!(response.status, 200);
     let report = response.value();
@@ -205,7 +206,7 @@ fn a_check_of_a_denied_domain_fails_at_the_policy_and_opens_no_link() {
     assert_eq!(report["ok"], false);
     let links = own(&node, "GET", "/federation/links", None).value();
     assert_eq!(links, json!({ "links": [] }));
-    let metrics = Scrape::of(&node.address);
+    let metrics = Scrape::of(&node.rest_address());
     for series in [
         "hearth_federation_links{state=\"connected\"}",
         "hearth_federation_links{state=\"failed\"}",
@@ -222,8 +223,8 @@ fn a_check_of_a_denied_domain_fails_at_the_policy_and_opens_no_link() {
 
 #[test]
 fn unknown_users_and_push_registrations_are_not_found() {
-    let node = Node::start();
-    crate::users(&node, &["ann"]);
+    let node = TestNode::start();
+    super::users(&node, &["ann"]);
     let listed = own(&node, "GET", "/users/ann/push", None).value();
     assert_eq!(listed, json!({ "registrations": [] }));
     for (method, path) in [("GET", "/users/bob/push"), ("DELETE", "/users/bob/push/1")] {
@@ -239,8 +240,8 @@ fn unknown_users_and_push_registrations_are_not_found() {
 
 #[test]
 fn the_console_adds_and_deletes_a_rule() {
-    let node = Node::start();
-    let mut browser = Browser::logged_in(&node);
+    let node = TestNode::start();
+    let mut browser = node.console();
     let page = browser.page("federation");
     assert!(page.contains("no node is a gateway") && page.contains("There are no rules."));
     let fields = |domain| [("domain", domain), ("policy", "push"), ("dialback", "on")];
@@ -272,7 +273,7 @@ fn the_console_adds_and_deletes_a_rule() {
 #[test]
 fn the_console_shows_the_steps_of_a_check() {
     let node = gateway();
-    let mut browser = Browser::logged_in(&node);
+    let mut browser = node.console();
     assert!(!browser.page("federation").contains("no node is a gateway"));
     let page = browser
         .submit("federation", "check", &[("checked", "partner.example")])

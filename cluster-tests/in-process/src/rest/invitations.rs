@@ -2,12 +2,13 @@
 //!
 //! `clients/api/test_invitations.py` checks who gets an invitation.
 
-use cluster_tests::{Client, Node, Response};
+use cluster_tests::{Client, Response};
 
-use crate::PROLOG;
+use super::PROLOG;
+use crate::harness::TestNode;
 
-fn start() -> (Node, Client) {
-    let node = Node::start();
+fn start() -> (TestNode, Client) {
+    let node = TestNode::start();
     let client = node.client();
     for name in ["ann", "bob", "cid"] {
         client

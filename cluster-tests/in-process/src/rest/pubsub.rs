@@ -1,10 +1,10 @@
 //! How administrators list, read and remove PubSub and PEP items.
 
-use cluster_tests::browser::Browser;
-use cluster_tests::{Node, Response};
+use cluster_tests::Response;
 use serde_json::json;
 
-use crate::users;
+use super::users;
+use crate::harness::TestNode;
 
 const DATA: &str = "urn:xmpp:avatar:data";
 const GIF: &str = "R0lGODlhAQABAAAAACwAAAAAAQABAAACAkQBADs=";
@@ -13,14 +13,14 @@ const GIF_ID: &str = "9308b707723d229540d5dc17671124407fa2ca82";
 /// An image format that can contain scripts.
 const SVG: &str = "PHN2ZyB4bWxucz0naHR0cDovL3d3dy53My5vcmcvMjAwMC9zdmcnLz4=";
 
-fn own(node: &Node, method: &str, path: &str) -> Response {
+fn own(node: &TestNode, method: &str, path: &str) -> Response {
     let client = node.client().json();
     client.absolute(method, &format!("/hearth/v1{path}"), None)
 }
 
 /// Publishes the avatar of a user, by the photo of the vCard.
 #[track_caller]
-fn publish(node: &Node, user: &str, picture: &str) {
+fn publish(node: &TestNode, user: &str, picture: &str) {
     let photo = format!("<PHOTO><TYPE>image/png</TYPE><BINVAL>{picture}</BINVAL></PHOTO>");
     let vcard = format!("<vCard xmlns=\"vcard-temp\">{photo}<FN>Mira</FN></vCard>");
     let client = node.client();
@@ -30,7 +30,7 @@ fn publish(node: &Node, user: &str, picture: &str) {
 
 #[test]
 fn an_avatar_is_listed_read_and_removed() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira"]);
     publish(&node, "mira", GIF);
     let nodes = own(&node, "GET", "/pubsub/mira").value();
@@ -56,10 +56,10 @@ fn an_avatar_is_listed_read_and_removed() {
 
 #[test]
 fn the_console_serves_only_raster_images_and_escapes_markup() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira"]);
     publish(&node, "mira", GIF);
-    let mut browser = Browser::logged_in(&node);
+    let mut browser = node.console();
     let picture = "avatar?name=mira";
     assert!(browser.page("user?name=mira").contains(picture));
     let shown = browser.open(picture);
@@ -86,7 +86,7 @@ fn the_console_serves_only_raster_images_and_escapes_markup() {
 
 #[test]
 fn a_room_avatar_is_imported_and_can_be_removed_in_the_console() {
-    let node = Node::start();
+    let node = TestNode::start();
     let room = r#"{"roomName":"tea","persistent":true}"#;
     node.client()
         .body("POST", "/chatrooms", room)
@@ -108,7 +108,7 @@ fn a_room_avatar_is_imported_and_can_be_removed_in_the_console() {
     assert_eq!((&first["new"], &first["skipped"]), (&json!(1), &json!(1)));
     assert_eq!(import()["same"], 1);
 
-    let mut browser = Browser::logged_in(&node);
+    let mut browser = node.console();
     let page = "room?name=tea@conference.example.org";
     let picture = "avatar?room=tea%40conference.example.org";
     assert!(browser.page(page).contains(picture));
@@ -122,7 +122,7 @@ fn a_room_avatar_is_imported_and_can_be_removed_in_the_console() {
 
 #[test]
 fn errors_name_the_missing_resource() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira"]);
     publish(&node, "mira", GIF);
     let nobody = "This is neither a user of this server nor its pubsub service";

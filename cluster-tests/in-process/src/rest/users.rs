@@ -2,9 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use cluster_tests::{Node, node};
+use cluster_tests::node;
 
-use crate::{PROLOG, assert_refused, json, users};
+use super::{PROLOG, assert_refused, json, users};
+use crate::harness::TestNode;
 
 const ILLEGAL: &str = "IllegalArgumentException";
 const UNKNOWN: &str = "UserNotFoundException";
@@ -13,7 +14,7 @@ const CREATE: &str = "Could not create new user";
 
 #[test]
 fn a_user_is_created_and_read_in_both_forms() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client();
     client
         .body(
@@ -45,7 +46,7 @@ fn a_user_is_created_and_read_in_both_forms() {
 
 #[test]
 fn a_new_password_follows_the_rules() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira"]);
     let client = node.client().json();
     let create = |password: &str| {
@@ -72,7 +73,7 @@ fn a_new_password_follows_the_rules() {
 
 #[test]
 fn older_forms_of_properties_are_read() {
-    let node = Node::start();
+    let node = TestNode::start();
     let shapes = [
         r#"[{"key":"k","value":"v"}]"#,
         r#"{"property":[{"@key":"k","@value":"v"}]}"#,
@@ -96,7 +97,7 @@ fn older_forms_of_properties_are_read() {
 
 #[test]
 fn bad_users_are_refused() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira"]);
     let nobody = (400, ILLEGAL, CREATE, "users");
     let no_password = |name| {
@@ -172,7 +173,7 @@ fn bad_users_are_refused() {
 
 #[test]
 fn many_users_are_created_together_or_not_at_all() {
-    let node = Node::start();
+    let node = TestNode::start();
     let user =
         |name: &str| format!("<user><username>{name}</username><password>x</password></user>");
     node.client()
@@ -233,7 +234,7 @@ fn many_users_are_created_together_or_not_at_all() {
 
 #[test]
 fn users_are_listed_searched_and_found_by_property() {
-    let node = Node::start();
+    let node = TestNode::start();
     for (name, properties) in [
         ("mira", r#"[{"key":"shift","value":"night"}]"#),
         ("miro", r#"[{"key":"shift","value":""}]"#),
@@ -289,7 +290,7 @@ fn users_are_listed_searched_and_found_by_property() {
 
 #[test]
 fn a_property_may_have_a_long_value() {
-    let node = Node::start();
+    let node = TestNode::start();
     let value = "é".repeat(5_000);
     let body = format!(
         r#"{{"username":"ann","password":"x","properties":[{{"key":"k","value":"{value}"}}]}}"#
@@ -303,7 +304,7 @@ fn a_property_may_have_a_long_value() {
 
 #[test]
 fn an_update_sets_the_given_fields_and_replaces_properties() {
-    let node = Node::start();
+    let node = TestNode::start();
     let start = r#"{"username":"mira","password":"x","name":"Mira","email":"m@x","properties":[{"key":"k","value":"v"}]}"#;
     node.client()
         .body("POST", "/users", start)
@@ -371,7 +372,8 @@ mod timing {
     #[test]
     #[ignore = "long"]
     fn hashing_many_passwords_may_exceed_the_request_timeout() {
-        let node = Node::configured("[limits]\nrequest_timeout_s = 1\n[hashing]\nthreads = 1\n");
+        let node =
+            TestNode::configured("[limits]\nrequest_timeout_s = 1\n[hashing]\nthreads = 1\n");
         let client = node.client().timeout(Duration::from_secs(300));
         let rounds = r#"{"key":"sasl.scram-sha-1.iteration-count","value":"10000"}"#;
         client
@@ -399,7 +401,7 @@ mod timing {
 
 #[test]
 fn xml_is_read_in_other_encodings() {
-    let node = Node::start();
+    let node = TestNode::start();
     let user = |name: &str, encoding: &str, text: &[u8]| {
         let head = format!("<?xml version=\"1.0\" encoding=\"{encoding}\"?>");
         let start = format!("<user><username>{name}</username><password>x</password><name>");
@@ -432,7 +434,7 @@ fn xml_is_read_in_other_encodings() {
 
 #[test]
 fn a_name_cannot_forge_a_line_of_the_audit_log() {
-    let node = Node::start();
+    let node = TestNode::start();
     let forged = r#"{"name":"A\nvia REST API from 10.9.9.9"}"#;
     node.client()
         .body("PUT", "/users/admin", forged)
@@ -458,7 +460,7 @@ fn a_name_cannot_forge_a_line_of_the_audit_log() {
 
 #[test]
 fn false_in_an_update_changes_nothing() {
-    let node = Node::start();
+    let node = TestNode::start();
     let before = node.client().json().get("/users/admin").value();
     // A client in PHP sends this for a user whose name alone changes.
     let update =
@@ -471,18 +473,13 @@ fn false_in_an_update_changes_nothing() {
         (&after["name"], &after["email"]),
         (&"Ann".into(), &before["email"])
     );
-    let login = |password| {
-        node.anonymous_client()
-            .basic("admin", password)
-            .get("/users")
-            .status
-    };
+    let login = |password| node.http().basic("admin", password).get("/users").status;
     assert_eq!([login(node::PASSWORD), login("false")], [200, 401]);
 }
 
 #[test]
 fn a_rename_moves_everything() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira", "tobias", "lone"]);
     let client = node.client();
     client
@@ -585,7 +582,7 @@ fn a_rename_moves_everything() {
 
 #[test]
 fn a_renamed_user_keeps_administration_and_lockout() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira"]);
     let admins = |jids: &str| format!(r#"<property key="admin.authorizedJIDs" value="{jids}"/>"#);
     node.client()
@@ -595,12 +592,8 @@ fn a_renamed_user_keeps_administration_and_lockout() {
             &admins("mira@example.org,admin@example.org"),
         )
         .assert_status(200);
-    let status = |name: &str, password: &str| {
-        node.anonymous_client()
-            .basic(name, password)
-            .get("/users")
-            .status
-    };
+    let status =
+        |name: &str, password: &str| node.http().basic(name, password).get("/users").status;
     assert_eq!(status("mira", "secret"), 200);
     node.client()
         .body("PUT", "/users/mira", r#"{"username":"nora"}"#)
@@ -634,7 +627,7 @@ fn a_renamed_user_keeps_administration_and_lockout() {
 
 #[test]
 fn a_deleted_user_leaves_nothing_behind() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira", "tobias"]);
     let client = node.client();
     client
@@ -684,7 +677,7 @@ fn a_deleted_user_leaves_nothing_behind() {
 
 #[test]
 fn unknown_users_are_not_found_by_any_method() {
-    let node = Node::start();
+    let node = TestNode::start();
     assert_refused(
         &node,
         &[
@@ -724,7 +717,7 @@ fn unknown_users_are_not_found_by_any_method() {
 
 #[test]
 fn escaped_names_are_reached_through_the_path() {
-    let node = Node::start();
+    let node = TestNode::start();
     node.client()
         .body(
             "POST",

@@ -1,13 +1,13 @@
 //! Administrators and delegated administrators, in the API and in the console.
 
-use cluster_tests::browser::Browser;
-use cluster_tests::{Client, Node, Response};
+use cluster_tests::{Client, Response};
 use serde_json::{Value, json};
 
-use crate::users;
+use super::users;
+use crate::harness::TestNode;
 
-fn node() -> Node {
-    let node = Node::configured("[throttle]\nper_address = 0\nper_name = 30\n");
+fn node() -> TestNode {
+    let node = TestNode::configured("[throttle]\nper_address = 0\nper_name = 30\n");
     users(&node, &["mira", "ben", "kim"]);
     node
 }
@@ -24,8 +24,8 @@ fn grant_scopes(client: &Client, name: &str, scopes: &[&str]) {
     request(client, "PUT", &path, &json!({ "scopes": scopes })).assert_status(200);
 }
 
-fn as_mira(node: &Node) -> Client {
-    node.anonymous_client().json().basic("mira", "secret")
+fn as_mira(node: &TestNode) -> Client {
+    node.http().json().basic("mira", "secret")
 }
 
 #[test]
@@ -52,7 +52,7 @@ fn a_delegated_administrator_is_limited_to_the_granted_scopes() {
     }
     request(&admin, "DELETE", "/users/mira/rights", &Value::Null).assert_status(200);
     assert_eq!(mira.get("/users").status, 401);
-    let log = crate::json(&node, "/logs/security");
+    let log = super::json(&node, "/logs/security");
     assert!(log.contains("made mira@example.org an assistant"), "{log}");
 }
 
@@ -127,12 +127,12 @@ fn permissions_are_listed_and_invalid_ones_refused() {
 #[test]
 fn the_console_shows_a_delegated_administrator_only_permitted_pages_and_forms() {
     let node = node();
-    let mut admin = Browser::logged_in(&node);
+    let mut admin = node.console();
     let fields = [("scope", "users:read"), ("scope", "rooms:write")];
     let page = "user?name=mira&tab=rights";
     assert_eq!(admin.submit(page, "entrust", &fields).status, 303);
     assert!(admin.page(page).contains("users:read, rooms:write"));
-    let mut mira = Browser::new(&node);
+    let mut mira = node.browser();
     assert_eq!(mira.log_in("mira", "secret").status, 303);
     let first = mira.page("");
     assert!(first.contains("href=\"users\"") && first.contains("href=\"rooms\""));
@@ -173,7 +173,7 @@ fn the_console_shows_a_delegated_administrator_only_permitted_pages_and_forms() 
 #[test]
 fn the_console_creates_and_revokes_api_keys() {
     let node = node();
-    let mut admin = Browser::logged_in(&node);
+    let mut admin = node.console();
     let fields = [
         ("name", "portal"),
         ("scope", "users:read"),
@@ -185,7 +185,7 @@ fn the_console_creates_and_revokes_api_keys() {
     let secret = text.split("id=\"secret\">").nth(1).unwrap();
     let secret = secret.split('<').next().unwrap();
     let portal = node
-        .anonymous_client()
+        .http()
         .header("Authorization", &format!("Bearer {secret}"));
     assert_eq!(portal.get("/users").status, 200);
     let listed = admin.page("keys");

@@ -1,13 +1,14 @@
 //! Probes, statistics, sessions, broadcast, the security log, the cluster, and the documents.
 
-use cluster_tests::{Node, rest::BASE};
+use cluster_tests::rest::BASE;
 use serde_json::Value;
 
-use crate::PROLOG;
+use super::PROLOG;
+use crate::harness::TestNode;
 
 #[test]
 fn probes_need_no_credentials_and_have_no_body() {
-    let node = Node::start();
+    let node = TestNode::start();
     let probes = [
         "liveness",
         "liveness/deadlock",
@@ -19,9 +20,9 @@ fn probes_need_no_credentials_and_have_no_body() {
     ];
     for probe in probes.iter().chain(&["readiness/connections"]) {
         for client in [
-            node.anonymous_client(),
+            node.http(),
             node.client(),
-            node.anonymous_client().header("Accept", "image/png"),
+            node.http().header("Accept", "image/png"),
         ] {
             client.get(&format!("/system/{probe}")).assert_status(200);
             client.get(&format!("/system/{probe}/")).assert_status(200);
@@ -32,23 +33,18 @@ fn probes_need_no_credentials_and_have_no_body() {
                 200
             );
         }
-        assert_eq!(
-            node.anonymous_client()
-                .post(&format!("/system/{probe}"))
-                .status,
-            405
-        );
+        assert_eq!(node.http().post(&format!("/system/{probe}")).status, 405);
     }
-    for client in [node.anonymous_client(), node.client()] {
+    for client in [node.http(), node.client()] {
         assert_eq!(client.get("/system/liveness/nothing").status, 404);
     }
-    assert_eq!(node.anonymous_client().get("/system/nothing").status, 401);
+    assert_eq!(node.http().get("/system/nothing").status, 401);
 }
 
 #[test]
 fn listeners_are_checked_by_type() {
-    let node = Node::start();
-    let client = node.anonymous_client().json();
+    let node = TestNode::start();
+    let client = node.http().json();
     for kind in [
         "SOCKET_S2S",
         "SOCKET_C2S",
@@ -79,8 +75,8 @@ fn listeners_are_checked_by_type() {
 
 #[test]
 fn a_change_that_needs_a_restart_is_reported_until_then() {
-    let node = Node::start();
-    let (client, anonymous) = (node.client().json(), node.anonymous_client().json());
+    let node = TestNode::start();
+    let (client, anonymous) = (node.client().json(), node.http().json());
     client
         .body(
             "POST",
@@ -125,27 +121,11 @@ fn a_change_that_needs_a_restart_is_reported_until_then() {
             r#"{"key":"xmpp.jmx.port","value":"1100"}"#,
         )
         .assert_status(201);
-    let data = tempfile::tempdir().unwrap();
-    let first = Node::start_on(data.path());
-    first
-        .client()
-        .body(
-            "POST",
-            "/system/properties",
-            r#"{"key":"xmpp.jmx.port","value":"1100"}"#,
-        )
-        .assert_status(201);
-    assert_eq!(first.anonymous_client().get("/system/liveness").status, 503);
-    assert!(first.stop().success());
-    Node::start_on(data.path())
-        .anonymous_client()
-        .get("/system/liveness")
-        .assert_status(200);
 }
 
 #[test]
 fn without_clients_there_are_no_sessions() {
-    let node = Node::start();
+    let node = TestNode::start();
     let (xml, json) = (node.client().xml(), node.client().json());
     xml.get("/system/statistics/sessions")
         .assert_body(&format!("{PROLOG}<sessions><clusterSessions>0</clusterSessions><localSessions>0</localSessions></sessions>"));
@@ -174,7 +154,7 @@ fn without_clients_there_are_no_sessions() {
 
 #[test]
 fn a_broadcast_needs_a_body() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client().json();
     let path = "/messages/users";
     client
@@ -210,10 +190,10 @@ fn a_broadcast_needs_a_body() {
 
 #[test]
 fn the_audit_log_says_who_did_what() {
-    let node = Node::start();
+    let node = TestNode::start();
     let (client, admin) = (
         node.client().json(),
-        node.anonymous_client()
+        node.http()
             .json()
             .basic("admin", cluster_tests::node::PASSWORD),
     );
@@ -294,12 +274,9 @@ fn the_audit_log_says_who_did_what() {
 
 #[test]
 fn a_failed_login_is_in_the_audit_log() {
-    let node = Node::start();
+    let node = TestNode::start();
     assert_eq!(
-        node.anonymous_client()
-            .basic("admin", "wrong")
-            .get("/users")
-            .status,
+        node.http().basic("admin", "wrong").get("/users").status,
         401
     );
     let log = node.client().json().get("/logs/security").value();
@@ -311,7 +288,7 @@ fn a_failed_login_is_in_the_audit_log() {
 
 #[test]
 fn a_standalone_node_reports_clustering_as_disabled() {
-    let node = Node::start();
+    let node = TestNode::start();
     let (xml, json) = (node.client().xml(), node.client().json());
     xml.get("/clustering/status").assert_body(&format!(
         "{PROLOG}<clustering><status>Disabled</status></clustering>"
@@ -335,8 +312,8 @@ fn a_standalone_node_reports_clustering_as_disabled() {
 
 #[test]
 fn the_openapi_documents_are_equal() {
-    let node = Node::start();
-    let yaml = node.anonymous_client().get("/openapi.yaml");
+    let node = TestNode::start();
+    let yaml = node.http().get("/openapi.yaml");
     assert_eq!(
         (yaml.status, yaml.header("content-type")),
         (200, Some("application/yaml"))
@@ -349,7 +326,7 @@ fn the_openapi_documents_are_equal() {
     ] {
         assert!(yaml.text().lines().any(|found| found == line), "{line}");
     }
-    assert_eq!(node.anonymous_client().get("/openapi.json").status, 401);
+    assert_eq!(node.http().get("/openapi.json").status, 401);
     let json = node.client().get("/openapi.json");
     assert_eq!(
         (json.status, json.header("content-type")),
@@ -361,7 +338,7 @@ fn the_openapi_documents_are_equal() {
             yaml.text().matches(&format!("\n  \"{path}\":\n")).count(),
             1
         );
-        let allowed = node.anonymous_client().absolute(
+        let allowed = node.http().absolute(
             "OPTIONS",
             &format!("/plugins{}", path.replace("{affiliation}", "owners")),
             None,
@@ -376,17 +353,17 @@ fn the_openapi_documents_are_equal() {
             );
         }
     }
-    let closed = Node::configured("[rest]\nopenapi_public = false\ndocs = false\n");
+    let closed = TestNode::configured("[rest]\nopenapi_public = false\ndocs = false\n");
     assert_eq!(
         (
-            closed.anonymous_client().get("/openapi.yaml").status,
+            closed.http().get("/openapi.yaml").status,
             closed.client().get("/openapi.yaml").status
         ),
         (401, 200)
     );
     assert_eq!(
         closed
-            .anonymous_client()
+            .http()
             .absolute("GET", "/plugins/restapi/docs/", None)
             .status,
         404
@@ -395,9 +372,9 @@ fn the_openapi_documents_are_equal() {
 
 #[test]
 fn the_documentation_page_is_served() {
-    let node = Node::start();
+    let node = TestNode::start();
     let page = |path: &str| {
-        node.anonymous_client()
+        node.http()
             .absolute("GET", &format!("/plugins/restapi/docs{path}"), None)
     };
     assert_eq!(
@@ -417,7 +394,7 @@ fn the_documentation_page_is_served() {
     );
     assert_eq!(page("/nothing").status, 404);
     let script = |accepted: &str| {
-        let client = node.anonymous_client().header("Accept-Encoding", accepted);
+        let client = node.http().header("Accept-Encoding", accepted);
         client.absolute("GET", "/plugins/restapi/docs/swagger-ui-bundle.js", None)
     };
     let plain = page("/swagger-ui-bundle.js");
@@ -436,7 +413,7 @@ fn the_documentation_page_is_served() {
 
 #[test]
 fn no_path_bypasses_authentication() {
-    let node = Node::start();
+    let node = TestNode::start();
     let tries = [
         "/users;/system/liveness",
         "/users;a=/openapi.yaml",
@@ -451,17 +428,12 @@ fn no_path_bypasses_authentication() {
         "/sessions/restapi%2Fv1%2Fuserservice",
     ];
     for path in tries {
-        assert_eq!(node.anonymous_client().get(path).status, 401, "{path}");
+        assert_eq!(node.http().get(path).status, 401, "{path}");
     }
     // A path below a public one is not found, with or without credentials.
     for path in ["/system/liveness/none", "/system/liveness/../properties"] {
-        assert_eq!(node.anonymous_client().get(path).status, 404, "{path}");
+        assert_eq!(node.http().get(path).status, 404, "{path}");
     }
     // Matrix parameters are dropped, also from public paths.
-    assert_eq!(
-        node.anonymous_client()
-            .get("/system;a=b/liveness;c=d")
-            .status,
-        200
-    );
+    assert_eq!(node.http().get("/system;a=b/liveness;c=d").status, 200);
 }

@@ -3,8 +3,10 @@
 use std::path::Path;
 use std::process::Command;
 
-use cluster_tests::{Node, PASSWORD, Response, skip};
+use cluster_tests::{PASSWORD, Response, skip};
 use serde_json::{Map, Value, json};
+
+use crate::harness::TestNode;
 
 /// Printed after each command.
 const END: &str = "@end@";
@@ -47,16 +49,16 @@ fn the_commands_in_the_documentation_print_what_it_says() {
     if Command::new("curl").arg("--version").output().is_err() {
         return skip("there is no curl here");
     }
-    let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     for (pages, min_commands) in [(["README.md"].as_slice(), 3), (API_GUIDE, 10)] {
         let name = pages.join(", ");
-        let node = Node::start();
+        let node = TestNode::start();
         let text: String = pages
             .iter()
             .map(|page| std::fs::read_to_string(repository.join(page)).unwrap())
             .collect();
         let text = text
-            .replace("127.0.0.1:9090", &node.address)
+            .replace("127.0.0.1:9090", &node.rest_address())
             .replace("correct-horse", PASSWORD);
         let commands = commands(&text);
         assert!(commands.len() >= min_commands, "{name}: {}", commands.len());
@@ -149,7 +151,7 @@ impl Request {
         }
     }
 
-    fn send(&self, node: &Node, server: &str, query: &str) -> Response {
+    fn send(&self, node: &TestNode, server: &str, query: &str) -> Response {
         let body = self.body.as_ref();
         let body = body.map(|(kind, text)| (*kind, text.as_bytes()));
         let target = format!("{server}{}{query}", self.path);
@@ -157,7 +159,7 @@ impl Request {
     }
 
     /// Sends a write as a dry run, which must not append to the Raft log.
-    fn dry_run(&self, node: &Node, server: &str) -> Option<Response> {
+    fn dry_run(&self, node: &TestNode, server: &str) -> Option<Response> {
         // Without its secret, the User Service records a failed login.
         if self.method == "GET" || self.path.ends_with("/userservice") {
             return None;
@@ -173,14 +175,27 @@ impl Request {
     }
 }
 
-fn log_index(node: &Node) -> String {
+/// Starts a node, and writes the entries that it would add in the background, so that only requests append to its log.
+fn start_idle_node() -> TestNode {
+    let node = TestNode::start();
+
+    // The first request with the secret has the client's network recorded.
+    super::json(&node, "/groups");
+    for worker in ["archive-retention", "cluster-time", "known-networks"] {
+        node.run_worker(worker);
+    }
+
+    node
+}
+
+fn log_index(node: &TestNode) -> String {
     let response = node.client().get("/system/liveness?consistency=local");
     response.header("x-hearth-applied").unwrap().to_owned()
 }
 
 /// Sends every request that the document describes, except those in `left_out`. Each write is first
 /// sent as a dry run.
-fn check_examples(node: &Node, document: &str, left_out: &[&str]) {
+fn check_examples(node: &TestNode, document: &str, left_out: &[&str]) {
     let response = node.client().absolute("GET", document, None);
     let document = response.value();
     let mut requests = Vec::new();
@@ -231,7 +246,7 @@ fn check_examples(node: &Node, document: &str, left_out: &[&str]) {
 
 #[test]
 fn the_examples_of_the_openapi_documents_work() {
-    let node = crate::idle::start_node();
+    let node = start_idle_node();
     let excluded = [
         // `PUT` creates a room under its own name, so no room is called `bulk`.
         "get /restapi/v1/chatrooms/bulk",
@@ -316,7 +331,7 @@ fn the_examples_of_the_openapi_documents_work() {
         "delete /jobs/{job}",
         "get /jobs/{job}/failures",
     ];
-    crate::users(&node, &["mira"]);
+    super::users(&node, &["mira"]);
     let group = r#"{"name":"Night Shift"}"#;
     node.client()
         .body("POST", "/groups", group)

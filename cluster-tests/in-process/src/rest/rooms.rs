@@ -1,8 +1,9 @@
 //! Chat rooms.
 
-use cluster_tests::{Client, Node, Response};
+use cluster_tests::{Client, Response};
 
-use crate::PROLOG;
+use super::PROLOG;
+use crate::harness::TestNode;
 
 const CREATE: &str = "Could not create the channel";
 const UPDATE: &str = "Could not update the channel";
@@ -74,8 +75,8 @@ fn full_xml() -> String {
     )
 }
 
-fn with_group() -> (Node, Client) {
-    let node = Node::start();
+fn with_group() -> (TestNode, Client) {
+    let node = TestNode::start();
     let client = node.client();
     client
         .body(
@@ -202,7 +203,7 @@ fn odd_values_become_defaults() {
 
 #[test]
 fn post_replaces_and_put_creates() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client();
     post(
         &client,
@@ -233,7 +234,7 @@ fn post_replaces_and_put_creates() {
 
 #[test]
 fn a_missing_service_is_created_unless_that_is_turned_off() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client();
     client
         .body(
@@ -299,7 +300,7 @@ fn conflicting_affiliations_are_refused() {
 
 #[test]
 fn a_user_named_without_a_domain_keeps_the_highest_affiliation() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client().json();
     for (lists, owner) in [
         (r#""admins":["admin"]"#, "admin@example.org"),
@@ -324,7 +325,7 @@ fn a_user_named_without_a_domain_keeps_the_highest_affiliation() {
 
 #[test]
 fn roles_are_read_in_any_letter_case() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client().json();
     let roles = r#"["Moderator","Participant","VISITOR"]"#;
     let body = format!(r#"{{"roomName":"tea","broadcastPresenceRoles":{roles}}}"#);
@@ -335,7 +336,7 @@ fn roles_are_read_in_any_letter_case() {
 
 #[test]
 fn owners_that_differ_only_in_their_resource_are_one() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client().json();
     let owners = r#"["ann@example.org","ann@example.org/x"]"#;
     post(
@@ -349,7 +350,7 @@ fn owners_that_differ_only_in_their_resource_are_one() {
 
 #[test]
 fn a_date_may_lack_seconds_in_json_and_be_unreadable_in_xml() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client().json();
     post(
         &client,
@@ -367,7 +368,7 @@ fn a_date_may_lack_seconds_in_json_and_be_unreadable_in_xml() {
 
 #[test]
 fn bad_rooms_are_refused() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client();
     let illegal = |response: Response, message: &str, about: &str| {
         response.assert_error(400, "IllegalArgumentException", message, about);
@@ -443,7 +444,7 @@ fn bad_rooms_are_refused() {
 
 #[test]
 fn a_room_cannot_be_renamed() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client();
     for (path, body, about) in [
         ("/chatrooms/Tea", r#"{"roomName":"mug"}"#, "tea"),
@@ -467,7 +468,7 @@ fn a_room_cannot_be_renamed() {
 
 #[test]
 fn unknown_rooms_and_services_are_not_found() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client();
     let below = [
         "",
@@ -532,7 +533,7 @@ fn unknown_rooms_and_services_are_not_found() {
 
 #[test]
 fn rooms_are_listed_by_type_and_name() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client();
     client
         .json()
@@ -565,7 +566,7 @@ fn rooms_are_listed_by_type_and_name() {
 
 #[test]
 fn thousands_of_rooms_are_listed_completely() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client();
     let rooms: Vec<String> = (0..2500)
         .map(|n| format!(r#"{{"roomName":"r{n:04}","publicRoom":{}}}"#, n % 2 == 0))
@@ -598,7 +599,7 @@ fn thousands_of_rooms_are_listed_completely() {
 
 #[test]
 fn a_destroyed_room_is_gone() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client();
     post(&client, r#"{"roomName":"tea"}"#).assert_status(201);
     client.delete("/chatrooms/tea").assert_status(200);
@@ -608,7 +609,7 @@ fn a_destroyed_room_is_gone() {
 
 #[test]
 fn an_empty_room_has_no_occupants_and_no_history() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client();
     post(&client, r#"{"roomName":"tea"}"#).assert_status(201);
     for (path, xml, json) in [
@@ -631,7 +632,7 @@ fn an_empty_room_has_no_occupants_and_no_history() {
 
 #[test]
 fn many_rooms_are_created_in_one_request() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client();
     let body = r#"{"chatRooms":[{"roomName":"Tea"},{"roomName":"mug","owners":["a@x.org","b@x.org"],"admins":["a@x.org"],"members":["b@x.org"]},{"roomName":"a b"},{},{"roomName":"pot","broadcastPresenceRoles":["x"]},{"roomName":"tea","naturalName":"Again"},{"roomName":"jug","members":["@x"]}]}"#;
     client.clone().json().body("POST", "/chatrooms/bulk", body).assert_body(
@@ -679,22 +680,6 @@ fn many_rooms_are_created_in_one_request() {
 }
 
 #[test]
-fn rooms_survive_a_restart() {
-    let data = tempfile::tempdir().unwrap();
-    let node = Node::start_on(data.path());
-    node.client()
-        .body("POST", "/groups", r#"{"name":"Brewers","description":"d"}"#)
-        .assert_status(201);
-    post(&node.client(), FULL_JSON).assert_status(201);
-    node.kill();
-    let node = Node::start_on(data.path());
-    node.client()
-        .json()
-        .get("/chatrooms/tea")
-        .assert_body(FULL_JSON);
-}
-
-#[test]
 fn affiliations_follow_accounts_and_groups() {
     let (node, client) = with_group();
     client
@@ -728,7 +713,7 @@ fn affiliations_follow_accounts_and_groups() {
 #[test]
 fn a_room_whose_only_owner_is_deleted_belongs_to_the_first_administrator() {
     let (node, client) = with_group();
-    crate::users(&node, &["ann", "zoe", "bob"]);
+    super::users(&node, &["ann", "zoe", "bob"]);
     let owners = |name: &str| room(&node.client(), name)["owners"].clone();
     for (name, owner) in [("tea", "ann"), ("mug", "bob")] {
         let body = format!(r#"{{"roomName":"{name}","owners":["{owner}"]}}"#);

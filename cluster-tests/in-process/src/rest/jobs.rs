@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use cluster_tests::wait_for;
-use cluster_tests::{Client, Node, Response};
+use cluster_tests::{Client, Response};
 use serde_json::{Value, json};
 
-use crate::users;
+use super::users;
+use crate::harness::TestNode;
 
 const LINES: &str = r#"{"method":"POST","path":"users","body":{"username":"bob","password":"secret"}}
 {"method":"POST","path":"users","body":{"username":"ann","password":"secret"}}
@@ -41,7 +42,7 @@ fn await_job(client: &Client, response: &Response) -> Value {
 
 #[test]
 fn a_job_executes_its_lines_and_a_dry_run_predicts_the_result() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["ann"]);
     let (client, kind) = (node.client(), "application/x-ndjson");
     let dry_run = submit(&client, "onError=continue&dryRun=true", kind, LINES).value();
@@ -70,7 +71,7 @@ fn a_job_executes_its_lines_and_a_dry_run_predicts_the_result() {
 
 #[test]
 fn the_first_failure_stops_a_job_and_submission_is_idempotent() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client().header("Idempotency-Key", "monday");
     let list = "user;password\nbob;secret\ncyd;\ndan;secret\n";
     let first = submit(&client, "", "text/csv", list);

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use cluster_tests::{Client, Node, Response, wait_for};
+use cluster_tests::{Client, Response, wait_for};
 use hearth_base::clock::Timestamp;
 use hearth_base::scopes::{Area, Scope};
 use serde_json::{Value, json};
 
-use crate::users;
+use super::users;
+use crate::harness::TestNode;
 
 const KEYS: &str = "/hearth/v1/keys";
 
@@ -29,8 +30,8 @@ fn create(client: &Client, name: &str, scopes: &[&str], more: Value) -> String {
     response.value()["key"].as_str().unwrap().to_owned()
 }
 
-fn client_with_key(node: &Node, key: &str) -> Client {
-    node.anonymous_client()
+fn client_with_key(node: &TestNode, key: &str) -> Client {
+    node.http()
         .json()
         .header("Authorization", &format!("Bearer {key}"))
 }
@@ -62,7 +63,7 @@ fn documented_scope(operation: &Value) -> Option<Scope> {
 
 /// The endpoints of both APIs, from their OpenAPI documents, which are generated from the routing
 /// tables.
-fn endpoints(node: &Node) -> Vec<Endpoint> {
+fn endpoints(node: &TestNode) -> Vec<Endpoint> {
     let mut endpoints = Vec::new();
     for base in ["/plugins/restapi/v1", "/hearth/v1"] {
         let url = format!("{base}/openapi.json");
@@ -93,7 +94,7 @@ fn endpoints(node: &Node) -> Vec<Endpoint> {
 
 #[test]
 fn every_endpoint_needs_its_scope() {
-    let node = Node::start();
+    let node = TestNode::start();
     // These need no scope: the change feed is filtered by what the key can read, and webhooks and
     // jobs belong to their creator.
     let open = [
@@ -164,12 +165,12 @@ fn every_endpoint_needs_its_scope() {
 
 #[test]
 fn old_clients_use_a_key_in_place_of_the_secret_or_the_password() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["ann"]);
     let key = create(&node.client(), "portal", &["users:read"], json!({}));
     for client in [
-        node.anonymous_client().header("Authorization", &key),
-        node.anonymous_client().basic("whoever", &key),
+        node.http().header("Authorization", &key),
+        node.http().basic("whoever", &key),
         client_with_key(&node, &key),
     ] {
         assert_eq!(client.get("/users/ann").status, 200);
@@ -197,7 +198,7 @@ mod timing {
 
     #[test]
     fn a_key_expires_on_time() {
-        let node = Node::start();
+        let node = TestNode::start();
         let soon = Timestamp(Timestamp::now().millis() + 3000);
         let expires = json!({ "expires": soon.to_stamp() });
         let key = create(&node.client(), "short", &["users:read"], expires);
@@ -215,7 +216,7 @@ mod timing {
 
 #[test]
 fn after_a_rotation_both_secrets_are_valid_during_the_overlap() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client().json();
     let first = create(&client, "portal", &["users:read"], json!({}));
     let rotate = |overlap: u64| {
@@ -243,7 +244,7 @@ fn after_a_rotation_both_secrets_are_valid_during_the_overlap() {
 
 #[test]
 fn updating_a_key_requires_its_current_etag() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client().json();
     let key = create(&client, "portal", &["users:read"], json!({}));
     let body = json!({ "scopes": ["groups:read"], "expires": null });
@@ -260,7 +261,7 @@ fn updating_a_key_requires_its_current_etag() {
 
 #[test]
 fn bad_keys_are_refused() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client().json();
     let good = json!({ "name": "a", "scopes": ["users:read"], "expires": null });
     for (member, value) in [
@@ -288,7 +289,7 @@ fn bad_keys_are_refused() {
 
 #[test]
 fn a_key_works_only_from_its_addresses() {
-    let node = Node::start();
+    let node = TestNode::start();
     let from = |addresses: &str| json!({ "addresses": [addresses] });
     let here = create(&node.client(), "here", &["users:read"], from("127.0.0.0/8"));
     let there = create(&node.client(), "there", &["users:read"], from("10.0.0.0/8"));
@@ -298,7 +299,7 @@ fn a_key_works_only_from_its_addresses() {
 
 #[test]
 fn room_passwords_are_hidden_without_the_write_scope() {
-    let node = Node::start();
+    let node = TestNode::start();
     let room = r#"{"roomName":"tea","password":"sesame","persistent":true}"#;
     node.client()
         .body("POST", "/chatrooms", room)

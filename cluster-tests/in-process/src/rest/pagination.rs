@@ -1,8 +1,9 @@
 //! Pagination, sorting, filtering and field selection of lists.
 
-use cluster_tests::{Client, Node, Response};
+use cluster_tests::{Client, Response};
 
-use crate::users;
+use super::users;
+use crate::harness::TestNode;
 
 /// The address in the `Link` header.
 fn next(page: &Response) -> Option<String> {
@@ -37,7 +38,7 @@ fn items(body: &str) -> &str {
 
 #[test]
 fn all_pages_come_from_one_snapshot() {
-    let node = Node::start();
+    let node = TestNode::start();
     let names: Vec<String> = (10..35).map(|n| format!("u{n}")).collect();
     users(&node, &names.iter().map(String::as_str).collect::<Vec<_>>());
     let mut number = 0;
@@ -61,7 +62,7 @@ fn all_pages_come_from_one_snapshot() {
 
 #[test]
 fn a_list_is_filtered_sorted_and_limited_as_requested() {
-    let node = Node::start();
+    let node = TestNode::start();
     for (name, full, mail) in [
         ("ann", "Lee", "a@x.org"),
         ("bob", "Kim", "b@y.org"),
@@ -80,7 +81,7 @@ fn a_list_is_filtered_sorted_and_limited_as_requested() {
     let sorted = pages(&json, &format!("/plugins/restapi/v1{query}&limit=1"), || {});
     let joined: Vec<&str> = sorted.iter().map(|(body, _)| items(body)).collect();
     assert_eq!(joined.join(","), items(expected));
-    let prolog = crate::PROLOG;
+    let prolog = super::PROLOG;
     xml.get("/users?filter=name=Kim&fields=email")
         .assert_body(&format!(
             "{prolog}<users><user><email>b@y.org</email></user></users>"

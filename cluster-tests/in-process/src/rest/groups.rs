@@ -1,8 +1,9 @@
 //! Groups.
 
-use cluster_tests::{Node, Response};
+use cluster_tests::Response;
 
-use crate::{PROLOG, assert_refused, json, users};
+use super::{PROLOG, assert_refused, json, users};
+use crate::harness::TestNode;
 
 const ILLEGAL: &str = "IllegalArgumentException";
 const UNKNOWN: &str = "GroupNotFoundException";
@@ -11,7 +12,7 @@ const UPDATE: &str = "Could not update new group";
 
 #[test]
 fn a_group_is_created_and_read_in_both_forms() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client();
     client
         .body(
@@ -36,7 +37,7 @@ fn a_group_is_created_and_read_in_both_forms() {
 
 #[test]
 fn a_group_needs_only_a_name() {
-    let node = Node::start();
+    let node = TestNode::start();
     node.client()
         .get("/groups")
         .assert_body(&format!("{PROLOG}<groups/>"));
@@ -66,7 +67,7 @@ fn a_group_needs_only_a_name() {
 
 #[test]
 fn bad_groups_are_refused() {
-    let node = Node::start();
+    let node = TestNode::start();
     node.client()
         .body("POST", "/groups", r#"{"name":"Crew"}"#)
         .assert_status(201);
@@ -135,7 +136,7 @@ fn bad_groups_are_refused() {
 
 #[test]
 fn an_update_replaces_the_given_fields() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client();
     let start =
         r#"{"name":"Crew","description":"d","admins":["ann"],"members":["bob"],"shared":true}"#;
@@ -181,7 +182,7 @@ fn an_update_replaces_the_given_fields() {
 
 #[test]
 fn bad_changes_of_groups_are_refused() {
-    let node = Node::start();
+    let node = TestNode::start();
     node.client()
         .body("POST", "/groups", r#"{"name":"Crew","description":"kept"}"#)
         .assert_status(201);
@@ -265,7 +266,7 @@ fn bad_changes_of_groups_are_refused() {
 
 #[test]
 fn deleting_a_group_removes_its_memberships_and_roster_items() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["ann", "bob"]);
     node.client()
         .body(
@@ -285,7 +286,7 @@ fn deleting_a_group_removes_its_memberships_and_roster_items() {
 
 #[test]
 fn many_groups_are_listed_in_chunks() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["ann"]);
     let names: Vec<String> = (0..1500).map(|n| format!("group {n:04}")).collect();
     for some in names.chunks(500) {
@@ -315,7 +316,7 @@ fn many_groups_are_listed_in_chunks() {
 
 #[test]
 fn changes_are_in_the_audit_log() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira"]);
     let client = node.client();
     client
@@ -377,7 +378,7 @@ fn changes_are_in_the_audit_log() {
 
 #[test]
 fn json_false_is_not_read_as_a_member_or_group_name() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira"]);
     let client = node.client();
     let staff = r#"{"name":"staff","description":"d","members":false,"admins":false}"#;
@@ -390,7 +391,7 @@ fn json_false_is_not_read_as_a_member_or_group_name() {
 
 #[test]
 fn a_name_that_xml_cannot_hold_is_refused() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira"]);
     let text = |what| format!("The {what} has a control character");
     for (path, body, what) in [
@@ -427,7 +428,7 @@ fn a_name_that_xml_cannot_hold_is_refused() {
 }
 
 /// Calls Hearth's own API.
-fn own(node: &Node, method: &str, path: &str, body: &str) -> Response {
+fn own(node: &TestNode, method: &str, path: &str, body: &str) -> Response {
     let path = format!("/hearth/v1/groups{path}");
     let body = ("application/json", body.as_bytes());
     let body = Some(body).filter(|(_, body)| !body.is_empty());
@@ -436,7 +437,7 @@ fn own(node: &Node, method: &str, path: &str, body: &str) -> Response {
 
 #[test]
 fn a_shared_group_has_a_display_name_and_an_audience() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["ann", "bob", "cyd"]);
     let client = node.client();
     let own = |method, path, body| own(&node, method, path, body);
@@ -476,7 +477,7 @@ fn a_shared_group_has_a_display_name_and_an_audience() {
 
 #[test]
 fn a_wrong_audience_is_refused() {
-    let node = Node::start();
+    let node = TestNode::start();
     let client = node.client();
     client
         .body("POST", "/groups", r#"{"name":"help"}"#)

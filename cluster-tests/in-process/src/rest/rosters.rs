@@ -1,27 +1,26 @@
 //! Rosters.
 
-use cluster_tests::Node;
-
-use crate::{PROLOG, assert_refused, json, users};
+use super::{PROLOG, assert_refused, json, users};
+use crate::harness::TestNode;
 
 const ILLEGAL: &str = "IllegalArgumentException";
 const UNKNOWN: &str = "UserNotFoundException";
 const CREATE: &str = "Could not create roster item";
 const UPDATE: &str = "Could not update the roster";
 
-fn add(node: &Node, body: &str) {
+fn add(node: &TestNode, body: &str) {
     node.client()
         .body("POST", "/users/mira/roster", body)
         .assert_status(201);
 }
 
-fn roster(node: &Node) -> String {
+fn roster(node: &TestNode) -> String {
     json(node, "/users/mira/roster")
 }
 
 #[test]
 fn a_contact_is_added_and_read_in_both_forms() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira"]);
     node.client()
         .get("/users/mira/roster")
@@ -46,7 +45,7 @@ fn a_contact_is_added_and_read_in_both_forms() {
 
 #[test]
 fn roster_items_are_accepted_in_the_forms_that_other_clients_send() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira"]);
     // A client in PHP, and one in C#.
     add(
@@ -64,7 +63,7 @@ fn roster_items_are_accepted_in_the_forms_that_other_clients_send() {
 
 #[test]
 fn an_empty_nickname_becomes_the_contacts_own_name() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira", "plain"]);
     node.client()
         .body(
@@ -99,7 +98,7 @@ fn an_empty_nickname_becomes_the_contacts_own_name() {
 
 #[test]
 fn bad_contacts_are_refused() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira", "ann"]);
     node.client()
         .body(
@@ -204,7 +203,7 @@ fn bad_contacts_are_refused() {
 
 #[test]
 fn an_update_keeps_omitted_fields_except_the_subscription() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira"]);
     add(
         &node,
@@ -254,7 +253,7 @@ fn an_update_keeps_omitted_fields_except_the_subscription() {
 
 #[test]
 fn bad_changes_of_contacts_are_refused() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira", "ann"]);
     node.client()
         .body(
@@ -361,7 +360,7 @@ fn bad_changes_of_contacts_are_refused() {
 
 #[test]
 fn shared_groups_add_roster_items_on_both_sides() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira", "ann"]);
     add(
         &node,
@@ -410,7 +409,7 @@ fn shared_groups_add_roster_items_on_both_sides() {
 
 #[test]
 fn contacts_from_shared_groups_have_the_names_of_their_accounts() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira", "ann"]);
     let group = r#"{"name":"Team","members":["mira","ann","ghost"],"shared":true}"#;
     node.client()

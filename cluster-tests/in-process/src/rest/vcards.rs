@@ -1,15 +1,14 @@
 //! vCards.
 
-use cluster_tests::Node;
-
-use crate::{assert_refused, users};
+use super::{assert_refused, users};
+use crate::harness::TestNode;
 
 const VCARD: &str = "<vCard xmlns=\"vcard-temp\">\n <FN>Mira &amp; Høj</FN></vCard>";
 const PARSE: &str = "Could not parse the provided data as a vCard";
 
 #[test]
 fn a_vcard_comes_back_as_it_was_sent() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira"]);
     let client = node.client();
     client.get("/users/mira/vcard").assert_status(204);
@@ -46,7 +45,7 @@ fn a_vcard_comes_back_as_it_was_sent() {
 
 #[test]
 fn a_vcard_is_xml_and_nothing_else() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira"]);
     assert_eq!(node.client().json().get("/users/mira/vcard").status, 406);
     assert_eq!(
@@ -67,7 +66,7 @@ fn a_vcard_is_xml_and_nothing_else() {
 
 #[test]
 fn bad_vcards_are_refused() {
-    let node = Node::start();
+    let node = TestNode::start();
     users(&node, &["mira"]);
     let bad = |name| (400, "IllegalArgumentException", PARSE, name);
     let foreign = (

@@ -1,7 +1,9 @@
 //! The console over HTTP: authentication, security headers, pages and forms.
 
-use cluster_tests::browser::{Browser, form};
-use cluster_tests::{Node, PASSWORD};
+use cluster_tests::PASSWORD;
+use cluster_tests::browser::form;
+
+use crate::harness::TestNode;
 
 /// A name that would run a script if it were not shown as text.
 const HOSTILE: &str = "\"><img src=x onerror=alert(1)>";
@@ -46,13 +48,13 @@ const PAGES: [&str; 37] = [
     "compliance",
 ];
 
-fn node() -> Node {
-    Node::configured("[throttle]\nper_address = 0\nper_name = 30\n")
+fn node() -> TestNode {
+    TestNode::configured("[throttle]\nper_address = 0\nper_name = 30\n")
 }
 
 /// Creates a user who is an administrator, besides `admin`.
 #[track_caller]
-fn second_admin(node: &Node, name: &str) {
+fn second_admin(node: &TestNode, name: &str) {
     super::users(node, &[name]);
     let admins = format!("admin@example.org,{name}@example.org");
     let property = format!(r#"{{"@key":"admin.authorizedJIDs","@value":"{admins}"}}"#);
@@ -70,12 +72,7 @@ fn a_second_administrator_never_locks_out_the_first() {
     client
         .body("POST", "/system/properties", admins)
         .assert_status(201);
-    let status = |name, password| {
-        node.anonymous_client()
-            .basic(name, password)
-            .get("/users")
-            .status
-    };
+    let status = |name, password| node.http().basic(name, password).get("/users").status;
     assert_eq!(status("zoe", "secret"), 200);
     assert_eq!(status("admin", cluster_tests::node::PASSWORD), 200);
 }
@@ -83,7 +80,7 @@ fn a_second_administrator_never_locks_out_the_first() {
 #[test]
 fn only_the_login_and_its_assets_are_public() {
     let node = node();
-    let mut guest = Browser::new(&node);
+    let mut guest = node.browser();
     for page in PAGES {
         let response = guest.open(page);
         assert_eq!(response.status, 303, "{page}");
@@ -124,7 +121,7 @@ fn the_root_redirects_to_the_console() {
 #[test]
 fn administrators_log_in_and_out() {
     let node = node();
-    let mut browser = Browser::new(&node);
+    let mut browser = node.browser();
     assert_eq!(browser.log_in("admin", "wrong").status, 401);
     super::users(&node, &["mira"]);
     assert_eq!(
@@ -164,7 +161,7 @@ fn the_login_redirects_only_to_console_pages() {
         ("//evil.example", "./"),
         ("https://evil.example", "./"),
     ] {
-        let mut browser = Browser::new(&node);
+        let mut browser = node.browser();
         let response = browser.send(
             "login",
             &[("name", "admin"), ("password", PASSWORD), ("to", to)],
@@ -183,7 +180,7 @@ fn lockout_password_change_and_deletion_end_a_login() {
         ("PUT", "/users/mira", r#"{"password":"another"}"#),
         ("DELETE", "/users/mira", ""),
     ] {
-        let mut browser = Browser::new(&node);
+        let mut browser = node.browser();
         let password = if method == "DELETE" {
             "another"
         } else {
@@ -205,7 +202,7 @@ fn lockout_password_change_and_deletion_end_a_login() {
 #[test]
 fn a_cross_site_form_changes_nothing() {
     let node = node();
-    let mut browser = Browser::logged_in(&node);
+    let mut browser = node.console();
     let (_, fields) = form(&browser.page("new-group"), "create");
     let fields: Vec<_> = fields
         .iter()
@@ -243,7 +240,7 @@ fn a_cross_site_form_changes_nothing() {
 #[test]
 fn a_form_that_is_sent_twice_acts_once() {
     let node = node();
-    let mut browser = Browser::logged_in(&node);
+    let mut browser = node.console();
     let (_, fields) = form(&browser.page("new-user"), "create");
     let mut fields: Vec<_> = fields
         .iter()
@@ -287,7 +284,7 @@ fn an_unknown_host_header_is_refused() {
 #[test]
 fn the_content_security_policy_allows_only_own_assets() {
     let node = node();
-    let mut browser = Browser::logged_in(&node);
+    let mut browser = node.console();
     for page in PAGES {
         let response = browser.open(page);
         let policy = response.header("content-security-policy").unwrap();
@@ -320,7 +317,7 @@ fn hostile_names_are_escaped_on_every_page() {
     let property = format!(r#"{{"@key":{text},"@value":{text}}}"#);
     api.body("POST", "/system/properties", &property)
         .assert_status(201);
-    let mut browser = Browser::logged_in(&node);
+    let mut browser = node.console();
     let name = "%22%3E%3Cimg+src%3Dx+onerror%3Dalert%281%29%3E";
     let more = [
         "user?name=eve",
@@ -355,7 +352,7 @@ fn hostile_names_are_escaped_on_every_page() {
 #[test]
 fn a_backup_is_a_download() {
     let node = node();
-    let response = Browser::logged_in(&node).submit("backup", "backup", &[]);
+    let response = node.console().submit("backup", "backup", &[]);
     assert_eq!(response.status, 200);
     let name = response.header("content-disposition").unwrap();
     assert!(name.starts_with("attachment; filename=\"hearth-"), "{name}");
@@ -366,7 +363,7 @@ fn a_backup_is_a_download() {
 fn every_form_applies_its_change() {
     let node = node();
     super::users(&node, &["mira", "ben"]);
-    let mut browser = Browser::logged_in(&node);
+    let mut browser = node.console();
     let mut done = |page: &str, action: &str, fields: &[(&str, &str)], expected_text: &str| {
         let response = browser.submit(page, action, fields);
         let location = response
@@ -518,7 +515,7 @@ fn every_form_applies_its_change() {
 #[test]
 fn administrators_cannot_lock_or_delete_their_own_account() {
     let node = node();
-    let mut browser = Browser::logged_in(&node);
+    let mut browser = node.console();
     let response = browser.submit("user?name=admin", "lock", &[]);
     assert_eq!(response.status, 422);
     assert!(response.text().contains("You cannot lock your own account"));
@@ -531,7 +528,7 @@ fn administrators_cannot_lock_or_delete_their_own_account() {
 fn concurrent_edits_show_a_conflict_with_both_values() {
     let node = node();
     super::users(&node, &["mira"]);
-    let (mut one, mut other) = (Browser::logged_in(&node), Browser::logged_in(&node));
+    let (mut one, mut other) = (node.console(), node.console());
     let (_, fields) = form(&one.page("user?name=mira"), "edit");
     let mut fields: Vec<_> = fields
         .iter()
@@ -558,7 +555,7 @@ fn all_pages_of_a_list_come_from_one_snapshot() {
     let node = node();
     let names: Vec<String> = (10..80).map(|number| format!("u{number}")).collect();
     super::users(&node, &names.iter().map(String::as_str).collect::<Vec<_>>());
-    let mut browser = Browser::logged_in(&node);
+    let mut browser = node.console();
     let first = browser.page("users?sort=-username");
     let (before, _) = first.split_once("\" rel=\"next\"").unwrap();
     let (_, next) = before.rsplit_once("href=\"").unwrap();
@@ -575,7 +572,7 @@ fn all_pages_of_a_list_come_from_one_snapshot() {
 #[test]
 fn a_page_receives_live_updates() {
     let node = node();
-    let browser = Browser::logged_in(&node);
+    let browser = node.console();
     let mut updates = browser.client().open("/console/live?page=users");
     assert!(updates.until("user-admin").contains("id: "));
     super::users(&node, &["mira"]);
