@@ -9,7 +9,7 @@ import pytest
 
 from harness.paths import ROOT
 
-QUICK = {"server", "unit-tests", "in-process", "architecture", "clients-quick"}
+QUICK = {"server", "unit-test-programs", "unit-tests", "in-process", "architecture", "clients-quick"}
 STANDARD = {"server", "smoke", "crate-tests", "access-test", "black-box", "rust-timing", "smoke-timing"}
 EXTENDED = {"server", "clients", "black-box-extended", "crate-tests-extended", "release-binary", "upgrade-test", "stress-short"}
 # The tests of the smoke steps are part of clients and clients-timing, and those of rust-timing are part of rust-timing-extended.
@@ -77,6 +77,12 @@ def test_the_timing_tests_start_when_all_builds_and_other_tests_have_ended(tmp_p
     run_suites(tmp_path, tier, beside="lint")
     is_timing = ["timing" in step for step in (tmp_path / "ran").read_text().split() if step != "lint"]
     assert is_timing[-2:] == [True, True] and is_timing == sorted(is_timing)
+
+
+def test_the_quick_tier_names_each_step_and_compiles_in_the_foreground(tmp_path):
+    _, lines, _ = run_suites(tmp_path, "quick")
+    background = f"== make unit-tests starts in the background (output in {tmp_path}/unit-tests.txt)"
+    assert lines.index("== make unit-test-programs") < lines.index(background) < lines.index("== make in-process")
 
 
 def test_the_makefile_runs_every_rust_test_program_once():
