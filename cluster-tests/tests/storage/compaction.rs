@@ -30,8 +30,8 @@ impl Writer {
     }
 
     fn start(&self) -> Node {
-        // The tables of the old layout keep sled from reusing its space.
-        let store = "snapshot_log_entries = 50\nkept_log_bytes = 0\n[cluster]\nformat = 3\n";
+        // Between two snapshots, the file becomes large enough to be defragmented.
+        let store = "snapshot_log_entries = 800\nkept_log_bytes = 0\n";
         Node::spawn(serve_with(&self.data, store), &self.data)
     }
 
@@ -54,7 +54,7 @@ impl Writer {
     }
 }
 
-/// Left alone, sled's file grows without bound, by more than half of all bytes written.
+/// Left alone, sled's file would keep the length that the log once had.
 #[test]
 #[ignore = "long"]
 fn the_space_of_purged_entries_is_reclaimed() {
