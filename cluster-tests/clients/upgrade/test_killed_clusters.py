@@ -50,7 +50,8 @@ def purge_logs(nodes):
     seen = [snapshots(node) for node in nodes]
 
     def are_purged():
-        nodes[0].api("POST", "/system/properties", json={"key": "filler", "value": "x"})
+        for _ in range(5):
+            nodes[0].api("POST", "/system/properties", json={"key": "filler", "value": "x"})
         for node, own in zip(nodes, seen):
             own |= snapshots(node)
         return all(len(own) > 2 for own in seen)

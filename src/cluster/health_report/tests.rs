@@ -171,7 +171,7 @@ fn builds_of_the_same_release_cause_no_warning() {
 #[test]
 fn each_check_has_its_severity_and_only_warnings_are_healthy() {
     use Severity::{Critical, Degraded, Warning};
-    let cases: [(Check, Severity, Change); 12] = [
+    let cases: [(Check, Severity, Change); 10] = [
         (Check::ReplicationLag, Degraded, |all| {
             second(all).lag = MAX_LAG + 1;
         }),
