@@ -92,8 +92,8 @@ impl Site {
             for path in self.files(folder) {
                 let stem = path.file_stem().unwrap().to_str().unwrap();
                 let name = Vec::from_iter(stem.split('-').take(fields)).join("-");
-                let extension = path.extension().unwrap();
-                fs::rename(&path, path.with_file_name(name).with_extension(extension)).unwrap();
+                let extension = path.extension().unwrap().display();
+                fs::rename(&path, path.with_file_name(format!("{name}.{extension}"))).unwrap();
             }
         }
 
