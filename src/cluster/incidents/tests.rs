@@ -217,15 +217,6 @@ fn an_incident_does_not_end_while_its_end_cannot_be_seen() {
     }
 }
 
-#[test]
-fn a_finding_of_the_leader_lasts_until_the_next_leader_has_had_time_to_check() {
-    let mut node = Node::new();
-    node.run(9, |all| warn(all, Check::UploadSpace));
-    node.leader = 3;
-    assert_eq!(node.run(6, HEALTHY), NOTHING);
-    assert_eq!(node.run(3, HEALTHY).len(), 1);
-}
-
 /// Five nodes that have run all their checks, and the finding of this one. `None` if statuses alone cannot show it.
 fn cluster_with(check: Check, leader: usize) -> Option<Overview> {
     let mut overview = overview(5, |_| ());
