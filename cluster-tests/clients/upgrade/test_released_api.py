@@ -10,8 +10,11 @@ from harness.node import OLD, Node
 
 # The names whose promises the upgrade notes withdraw.
 WITHDRAWN = {"Prefer", "Preference-Applied", "PreferenceApplied", "encrypted", "encypted"}
-# 0.7 responded with it only during an upgrade from 0.6.
-WITHDRAWN_RESPONSE = ("paths", "/properties", "patch", "responses", "412")
+# What only nodes before 0.7 caused: a response during an upgrade from 0.6, and a field that they did not send.
+WITHDRAWN_PATHS = [
+    ("paths", "/properties", "patch", "responses", "412"),
+    ("components", "schemas", "CallerIdentity", "properties", "domain", "nullable"),
+]
 
 
 def promises(value, path=()):
@@ -28,7 +31,7 @@ def promises(value, path=()):
 
 
 def is_withdrawn(promise):
-    if promise[: len(WITHDRAWN_RESPONSE)] == WITHDRAWN_RESPONSE:
+    if any(promise[: len(path)] == path for path in WITHDRAWN_PATHS):
         return True
     return any(kind in ("parameters", "headers") and name in WITHDRAWN for kind, name in itertools.pairwise(promise))
 
