@@ -51,7 +51,7 @@ impl BareName {
     /// A domain that the list already has stays one, because clients write back what they have read. Otherwise an existing
     /// account wins. If there is none, a name with a dot is a domain, as in Openfire.
     pub fn meaning(&self, state: &State, list: Option<(&Room, Affiliation)>) -> &BareJid {
-        let name = self.account.node();
+        let name = self.account.local_name(&self.account.to_domain());
         let has_account = name.is_some_and(|name| state.users.contains(name));
         let is_stored = |domain: &BareJid| {
             let entry = Affiliate::User(domain.clone());
