@@ -11,6 +11,7 @@
 //! - [`State`] holds all collections. Snapshots and checksums are built from its records.
 //!
 //! ```text
+//! collections          the data, commands and rules of each collection
 //! apply                how an entry is applied: commands, effects, events and refusals
 //! replicated_state     `State` and its checksum
 //! tables               which records the tables on disk must have
@@ -22,21 +23,10 @@
 //! issuer               who owns API keys, webhooks, jobs and login tokens
 //! affiliations         affiliations with a room
 //! directed_presence    who at other domains has the directed presence of a session
+//! maintenance          planned maintenance of nodes
+//! silences             muted notifications about health checks
 //! diff, util           old and new values for the audit log; shared data structures
 //! testing              test support for this crate and the crates above it
-//! ```
-//!
-//! The other modules are the collections:
-//!
-//! ```text
-//! accounts         users, lockouts, devices, login_tokens, vcards, private (XML storage), cleanups
-//!                  (of deleted accounts and revoked keys), undeletions, known_networks (for the login throttle)
-//! contacts         groups, rosters, blocks (privacy lists and blocklists), communication_rules
-//! messaging        sessions, messages, services (MUC), rooms, pubsub, files, components,
-//!                  federation, shared_bookmarks
-//! administration   properties, keys (API keys), logins (console), audit, nodes (of the cluster),
-//!                  maintenance (of nodes), silences, certificates (TLS), identities (single sign-on)
-//! automation       changes (the change feed), webhooks, jobs, atomic (changes of several collections)
 //! ```
 
 /// The list of all collections. It passes `$then!` one line for each: field and module name, type,
@@ -86,51 +76,19 @@ macro_rules! collections {
 }
 
 mod apply;
-pub mod atomic;
-pub mod audit;
-pub mod blocks;
-pub mod certificates;
-pub mod changes;
-pub mod cleanups;
-pub mod communication_rules;
-pub mod components;
-pub mod devices;
+mod collections;
 mod diff;
 pub mod directed_presence;
-pub mod federation;
-pub mod files;
 mod format_rules;
-pub mod groups;
-pub mod identities;
 pub mod issuer;
-pub mod jobs;
-pub mod keys;
-pub mod known_networks;
 mod limit;
-pub mod lockouts;
-pub mod login_tokens;
-pub mod logins;
 pub mod maintenance;
-pub mod messages;
-pub mod nodes;
 pub mod permissions;
-pub mod private;
-pub mod properties;
-pub mod pubsub;
 pub mod reach;
-pub mod rooms;
-pub mod rosters;
-pub mod services;
-pub mod sessions;
-pub mod shared_bookmarks;
 pub mod silences;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
-pub mod undeletions;
-pub mod users;
 mod util;
-pub mod vcards;
-pub mod webhooks;
 
 pub mod affiliations;
 pub mod budget;
@@ -157,6 +115,7 @@ pub use apply::proposal::{LogEntry, Part, Proposal, RequestId};
 pub use apply::quotes::quote;
 pub use apply::refusal::Refusal;
 pub use apply::transaction::{Applied, Executed, Transaction};
+pub use collections::*;
 pub use format_rules::FormatRules;
 use hearth_base::formats::Since;
 pub use replicated_state::{Checksum, State};

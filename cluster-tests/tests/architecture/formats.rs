@@ -89,7 +89,7 @@ fn faults(source: &Source) -> Vec<String> {
 
 #[test]
 fn a_bare_comparison_is_detected() {
-    let count = |code| faults(&Source::new("state/users.rs", code)).len();
+    let count = |code| faults(&Source::new("state/collections/users.rs", code)).len();
     for bad in [
         "if cx.format >= 3 {}",
         "if 3 <= cx.format {}",

@@ -53,14 +53,14 @@ pub(crate) fn faults(source: &Source) -> Vec<String> {
 #[test]
 fn an_impure_word_is_detected() {
     let source = Source::new(
-        "state/users.rs",
+        "state/collections/users.rs",
         "use std::collections::HashMap;\nfn f() { Timestamp::now() }\n#[cfg(test)]\nmod tests { use std::fs; }",
     );
     assert_eq!(
         faults(&source),
         [
-            "state/users.rs:2 knows `now`",
-            "state/users.rs:1 knows `HashMap`"
+            "state/collections/users.rs:2 knows `now`",
+            "state/collections/users.rs:1 knows `HashMap`"
         ]
     );
     assert_eq!(
