@@ -13,51 +13,54 @@ use hearth_http::tls::NodeCertificates;
 use hearth_state::{State, TagKey};
 use uuid::Uuid;
 
-use crate::api_keys::ApiKeyManager;
-use crate::archive::ArchiveManager;
-use crate::audit::AuditManager;
-use crate::auth::AuthManager;
-use crate::backup::BackupManager;
-use crate::certificates::{CertificateManager, start_upkeep};
-use crate::cluster::ClusterManager;
-use crate::communication_rules::CommunicationRuleManager;
-use crate::components::ComponentManager;
-use crate::conflicts::Retrier;
-use crate::csv_import::CsvImporter;
-use crate::devices::DeviceManager;
-use crate::explain::Explainer;
-use crate::export::Exporter;
-use crate::federation::FederationManager;
-use crate::feed::Feed;
-use crate::files::FileManager;
-use crate::groups::GroupManager;
-use crate::import::Importer;
-use crate::jobs::JobManager;
-use crate::ldap::LdapManager;
-use crate::login_gate::LoginGate;
-use crate::login_tokens::LoginTokenManager;
-use crate::manifest::ManifestManager;
-use crate::messages::MessageManager;
-use crate::oidc::OidcManager;
-use crate::pagination::Paginator;
-use crate::patch::PatchManager;
-use crate::privacy::PrivacyManager;
-use crate::profiles::ProfileManager;
-use crate::property_manager::PropertyManager;
-use crate::pubsub::PubSubManager;
-use crate::push::PushManager;
-use crate::quotas::QuotaManager;
-use crate::reach::{Reach, reach};
-use crate::retention::RetentionManager;
-use crate::rooms::RoomManager;
-use crate::rosters::RosterManager;
-use crate::search::SearchRunner;
-use crate::sessions::SessionManager;
-use crate::shared_bookmarks::SharedBookmarkManager;
-use crate::undelete::Undeleter;
-use crate::users::UserManager;
-use crate::webhooks::WebhookManager;
-use crate::{Backend, Caller, ServiceError, files, jobs, ldap, profiles, rooms, webhooks};
+use crate::accounts::api_keys::ApiKeyManager;
+use crate::accounts::auth::AuthManager;
+use crate::accounts::devices::DeviceManager;
+use crate::accounts::ldap;
+use crate::accounts::ldap::LdapManager;
+use crate::accounts::login_tokens::LoginTokenManager;
+use crate::accounts::oidc::OidcManager;
+use crate::accounts::search::SearchRunner;
+use crate::accounts::sessions::SessionManager;
+use crate::accounts::users::UserManager;
+use crate::automation::feed::Feed;
+use crate::automation::jobs::JobManager;
+use crate::automation::manifest::ManifestManager;
+use crate::automation::pagination::Paginator;
+use crate::automation::patch::PatchManager;
+use crate::automation::webhooks::WebhookManager;
+use crate::automation::{jobs, webhooks};
+use crate::chat::archive::ArchiveManager;
+use crate::chat::audit::AuditManager;
+use crate::chat::communication_rules::CommunicationRuleManager;
+use crate::chat::components::ComponentManager;
+use crate::chat::federation::FederationManager;
+use crate::chat::files::FileManager;
+use crate::chat::groups::GroupManager;
+use crate::chat::messages::MessageManager;
+use crate::chat::privacy::PrivacyManager;
+use crate::chat::profiles::ProfileManager;
+use crate::chat::pubsub::PubSubManager;
+use crate::chat::push::PushManager;
+use crate::chat::quotas::QuotaManager;
+use crate::chat::rooms::RoomManager;
+use crate::chat::rosters::RosterManager;
+use crate::chat::shared_bookmarks::SharedBookmarkManager;
+use crate::chat::{files, profiles, rooms};
+use crate::common::conflicts::Retrier;
+use crate::common::login_gate::LoginGate;
+use crate::common::property_manager::PropertyManager;
+use crate::common::reach::{Reach, reach};
+use crate::operations::backup::BackupManager;
+use crate::operations::certificates::{CertificateManager, start_upkeep};
+use crate::operations::cluster::ClusterManager;
+use crate::operations::explain::Explainer;
+use crate::operations::retention::RetentionManager;
+use crate::transfer::csv_import::CsvImporter;
+use crate::transfer::export::Exporter;
+use crate::transfer::import::Importer;
+use crate::transfer::undelete::Undeleter;
+use crate::{Backend, Caller, ServiceError};
 
 /// This node's entry point for the protocols: the state to read, and a manager for each domain.
 ///
@@ -260,8 +263,8 @@ impl Service {
     }
 
     /// Who handles the stanzas to a domain.
-    pub fn owner_of(&self, state: &State, domain: &str) -> crate::domains::DomainOwner {
-        crate::domains::owner(state, self.domain(), domain)
+    pub fn owner_of(&self, state: &State, domain: &str) -> crate::common::domains::DomainOwner {
+        crate::common::domains::owner(state, self.domain(), domain)
     }
 
     /// Whether `from` may contact `to`, according to this node's local state.

@@ -1,4 +1,5 @@
-//! The top-level modules of a crate form no import cycle. Test code is exempt.
+//! The top-level modules of a crate form no import cycle. Test code is exempt. In `service`, the
+//! modules of the top-level folders count, and those folders import in one direction.
 //!
 //! A name that `lib.rs` re-exports counts for the module that it comes from. Whatever else is taken
 //! from the crate's root counts for `lib`, which depends on every module, so neither a glob nor a
@@ -6,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use super::imports::imports;
+use super::imports::{Import, imports};
 use super::source::{Source, all};
 
 const ACYCLIC_CRATES: [&str; 11] = [
@@ -24,42 +25,72 @@ const ACYCLIC_CRATES: [&str; 11] = [
 ];
 const ROOT: &str = "lib";
 
+/// A folder of `service` imports only those before it.
+const SERVICE_FOLDERS: [&str; 6] = [
+    "common",
+    "chat",
+    "accounts",
+    "automation",
+    "operations",
+    "transfer",
+];
+
 /// For each module, the modules that it uses, and where.
 type Graph = BTreeMap<String, BTreeMap<String, BTreeSet<String>>>;
 
-fn top_level_module(source: &Source) -> &str {
-    source.module_path().first().copied().unwrap_or(ROOT)
+/// The module that a path from the crate's root belongs to, such as `users` or `chat/rooms`.
+fn module_of(krate: &str, path: &[&str]) -> String {
+    match path {
+        [] => ROOT.to_owned(),
+        [folder, module, ..] if krate == "service" && SERVICE_FOLDERS.contains(folder) => {
+            format!("{folder}/{module}")
+        }
+        [module, ..] => (*module).to_owned(),
+    }
 }
 
-fn graph(sources: &[&Source]) -> Graph {
+fn graph(sources: &[Source], krate: &str) -> Graph {
+    let own_module = |source: &Source| module_of(krate, &source.module_path());
     let (root, sources): (Vec<&Source>, Vec<&Source>) = sources
         .iter()
-        .partition(|source| top_level_module(source) == ROOT);
+        .filter(|source| source.module() == krate && !source.is_test())
+        .partition(|source| own_module(source) == ROOT);
     let root = root.first().expect("the crate has no lib.rs");
-    let modules: BTreeSet<&str> = sources.iter().copied().map(top_level_module).collect();
+    let modules: BTreeSet<String> = sources.iter().copied().map(own_module).collect();
+
     let reexports = imports(root);
+    let target = |import: &Import| {
+        let path = import.path();
+        let module = module_of(krate, &path);
+        let mut named = reexports.iter().filter(|one| one.name != "*");
+        match named.find(|one| path.first() == Some(&one.name.as_str())) {
+            _ if modules.contains(&module) => module,
+            Some(reexport) => module_of(krate, &reexport.path()),
+            None => ROOT.to_owned(),
+        }
+    };
+
     let mut graph = Graph::new();
     let mut add = |from: &str, to: &str, location: String| {
         let edges = graph.entry(from.to_owned()).or_default();
         edges.entry(to.to_owned()).or_default().insert(location);
     };
     for source in sources {
-        let from = top_level_module(source);
-        add(ROOT, from, format!("src/{}", root.path));
+        let from = own_module(source);
+        add(ROOT, &from, format!("src/{}", root.path));
         for import in imports(source) {
-            let name = import.first_segment();
-            let reexport = reexports.iter().find(|one| one.name == name && name != "*");
-            let to = match reexport {
-                _ if modules.contains(name) => name,
-                Some(reexport) => reexport.first_segment(),
-                None => ROOT,
-            };
+            let to = target(&import);
             if to != from {
-                add(from, to, format!("src/{}:{}", source.path, import.line));
+                add(&from, &to, format!("src/{}:{}", source.path, import.line));
             }
         }
     }
     graph
+}
+
+fn describe(graph: &Graph, from: &str, to: &str) -> String {
+    let locations: Vec<&str> = graph[from][to].iter().map(String::as_str).collect();
+    format!("{from} -> {to}: {}", locations.join(", "))
 }
 
 /// The shortest path from a module back to itself.
@@ -85,18 +116,62 @@ fn cycle_through<'g>(graph: &'g Graph, start: &'g str) -> Option<Vec<&'g str>> {
 
 /// The shortest cycle of a crate, with a line for each edge. It is empty if there is none.
 fn shortest_cycle(sources: &[Source], name: &str) -> Vec<String> {
-    let is_checked = |source: &&Source| source.module() == name && !source.is_test();
-    let graph = graph(&sources.iter().filter(is_checked).collect::<Vec<_>>());
+    let graph = graph(sources, name);
     let cycles = graph
         .keys()
         .filter_map(|start| cycle_through(&graph, start));
     let cycle = cycles.min_by_key(Vec::len).unwrap_or_default();
-    let describe = |edge: &[&str]| {
-        let (from, to) = (edge[0], edge[1]);
-        let locations: Vec<&str> = graph[from][to].iter().map(String::as_str).collect();
-        format!("{from} -> {to}: {}", locations.join(", "))
+    let edges = cycle.windows(2);
+    Vec::from_iter(edges.map(|edge| describe(&graph, edge[0], edge[1])))
+}
+
+/// The imports in `service` from a later folder, or from a module outside the folders.
+fn upward_imports(sources: &[Source]) -> Vec<String> {
+    let rank = |module: &str| {
+        let is_own = |folder: &&str| module.split('/').next() == Some(folder);
+        let position = SERVICE_FOLDERS.iter().position(is_own);
+        position.unwrap_or(SERVICE_FOLDERS.len())
     };
-    cycle.windows(2).map(describe).collect()
+
+    let graph = graph(sources, "service");
+    let mut upward = Vec::new();
+    for (from, edges) in &graph {
+        // A re-export of another crate has no module here.
+        let is_upward = |to: &&String| graph[ROOT].contains_key(*to) && rank(to) > rank(from);
+        let targets = edges.keys().filter(is_upward);
+        upward.extend(targets.map(|to| describe(&graph, from, to)));
+    }
+    upward
+}
+
+#[test]
+fn the_folders_of_the_service_layer_import_in_one_direction() {
+    let upward = upward_imports(&all()).join("\n");
+    assert!(
+        upward.is_empty(),
+        "a folder imports only those before it in {SERVICE_FOLDERS:?}:\n{upward}"
+    );
+}
+
+#[test]
+fn an_upward_import_and_a_cycle_within_a_folder_are_reported() {
+    let sources = [
+        Source::new("service/lib.rs", "pub use accounts::users;"),
+        Source::new("service/accounts/users.rs", "use super::auth;"),
+        Source::new("service/accounts/auth.rs", "use crate::accounts::users::U;"),
+        Source::new("service/chat/rooms/mod.rs", "use crate::users;"),
+    ];
+    assert_eq!(
+        upward_imports(&sources),
+        ["chat/rooms -> accounts/users: src/service/chat/rooms/mod.rs:1"]
+    );
+    assert_eq!(
+        shortest_cycle(&sources, "service"),
+        [
+            "accounts/auth -> accounts/users: src/service/accounts/auth.rs:1",
+            "accounts/users -> accounts/auth: src/service/accounts/users.rs:1"
+        ]
+    );
 }
 
 #[test]

@@ -11,9 +11,8 @@ pub(crate) struct Import {
 }
 
 impl Import {
-    /// The name in the crate's root that the path starts with. It is empty for the root itself.
-    pub(crate) fn first_segment(&self) -> &str {
-        self.path.first().map_or("", String::as_str)
+    pub(crate) fn path(&self) -> Vec<&str> {
+        self.path.iter().map(String::as_str).collect()
     }
 }
 

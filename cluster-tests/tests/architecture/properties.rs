@@ -3,13 +3,13 @@
 
 use crate::source::{self, Source};
 
-const CATALOG: &str = "service/properties/catalog.rs";
+const CATALOG: &str = "service/common/properties/catalog.rs";
 /// Code that defines, displays or converts properties, without acting on them.
 const PRESENTATION: [&str; 6] = [
-    "service/manifest/report.rs",
-    "service/properties/",
-    "service/ldap/presets.rs",
-    "service/ldap/draft.rs",
+    "service/automation/manifest/report.rs",
+    "service/common/properties/",
+    "service/accounts/ldap/presets.rs",
+    "service/accounts/ldap/draft.rs",
     "console/",
     "migrate/",
 ];
@@ -18,10 +18,10 @@ const PRESENTATION: [&str; 6] = [
 const STORAGE: [&str; 7] = [
     "cluster/history/mod.rs",
     "cluster/local_node.rs",
-    "service/property_manager",
-    "service/roles.rs",
-    "service/import/",
-    "service/manifest/draft/properties.rs",
+    "service/common/property_manager",
+    "service/common/roles.rs",
+    "service/transfer/import/",
+    "service/automation/manifest/draft/properties.rs",
     "hearth/node/bootstrap/",
 ];
 

@@ -72,6 +72,6 @@ fn the_page_is_current() {
         sections += &format!("## {title}\n\n{}", paragraph(&from_plain(topic.summary)));
         sections.extend(topic.settings.iter().map(property_section));
     }
-    let source = "catalog.rs and topics.rs in src/service/properties";
+    let source = "catalog.rs and topics.rs in src/service/common/properties";
     page::check("properties.md", source, &format!("{contents}\n{sections}"));
 }
