@@ -61,7 +61,10 @@ async fn cleanup_may_take_a_lock_while_a_panic_unwinds() {
 
 #[test]
 fn a_source_path_begins_with_its_crate() {
-    assert_eq!(source_path("src/xmpp/c2s/mod.rs"), "src/xmpp/c2s/mod.rs");
+    assert_eq!(
+        source_path("src/xmpp/entry_points/c2s/mod.rs"),
+        "src/xmpp/entry_points/c2s/mod.rs"
+    );
     assert_eq!(
         source_path("/build/registry/src/index/actix-http-3.25.1/src/h1/decoder.rs"),
         "actix-http-3.25.1/src/h1/decoder.rs"
