@@ -1,62 +1,27 @@
 //! The endpoints, with one module for each resource. Each handler has a static of the same name that
 //! describes it, such as [`users::LIST`].
 
-pub mod affiliations;
-pub mod api_keys;
-pub mod archive_search;
-pub mod archives;
-pub mod audit;
-pub mod backup;
-pub mod backup_followers;
-pub mod certificate;
-pub mod chat;
-pub mod cluster;
-mod cluster_query;
-pub mod communication_rules;
-pub mod components;
-pub mod csv_import;
-pub mod devices;
-pub mod diagnostics;
-pub mod directory;
+mod accounts;
+mod automation;
 pub mod documents;
-pub mod explanations;
-pub mod federation;
-pub mod feed;
-pub mod files;
-pub mod groups;
-pub mod health;
-pub mod history;
-pub mod import;
-pub mod incidents;
-pub mod integrity;
-pub mod invitations;
-pub mod jobs;
-pub mod lockouts;
-pub mod login_tokens;
-pub mod manifest;
-pub mod messages;
-pub mod nodes;
-pub mod occupants;
-pub mod oidc;
+mod messaging;
+mod operations;
 mod patches;
 mod path_user;
-pub mod permissions;
 mod prelude;
-pub mod privacy;
-pub mod properties;
-pub mod pubsub;
-pub mod push;
-pub mod quotas;
 mod representation;
-pub mod rooms;
-pub mod rosters;
-pub mod services;
-pub mod sessions;
-pub mod shared_bookmarks;
-pub mod shared_groups;
-pub mod silences;
-pub mod undelete;
-pub mod user_search;
-pub mod users;
-pub mod vcards;
-pub mod webhooks;
+
+pub use accounts::{
+    api_keys, devices, directory, explanations, lockouts, login_tokens, oidc, permissions, privacy,
+    quotas, user_search, users, vcards,
+};
+pub use automation::{csv_import, feed, jobs, manifest, webhooks};
+pub use messaging::{
+    affiliations, archive_search, archives, chat, communication_rules, components, federation,
+    files, groups, invitations, messages, occupants, pubsub, push, rooms, rosters, services,
+    sessions, shared_bookmarks, shared_groups,
+};
+pub use operations::{
+    audit, backup, backup_followers, certificate, cluster, diagnostics, health, history, import,
+    incidents, integrity, nodes, properties, silences, undelete,
+};
