@@ -11,11 +11,11 @@ use hearth_rest::bodies::jobs::{Job, JobState};
 use hearth_rest::handlers as api;
 use hearth_service::csv_import::Notices;
 
-use super::{Resource, csv_import};
 use crate::cli::client::Body;
 use crate::cli::output::Column;
 use crate::cli::progress::Ticker;
 use crate::cli::request::{self, parse};
+use crate::cli::resources::{Resource, csv_import};
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{ConfirmPolicy, JsonObject, Verb, verb};
 use crate::cli::{Failure, prompt};

@@ -12,12 +12,12 @@ use hearth_state::rooms::{AllowPm, RoomOrigin, SETTINGS, Setting, SettingKind, S
 use serde_json::Value;
 use ureq::http::header;
 
-use super::{Resource, affiliations, messages};
 use crate::cli::body::{self, EntityFile};
 use crate::cli::edit::{self, CurrentEntity, Edit, KeyedList, Names};
 use crate::cli::failure::{is_error, status_of, warn};
 use crate::cli::names::Resolver;
 use crate::cli::request::{self, text};
+use crate::cli::resources::{Resource, affiliations, messages};
 use crate::cli::responses::RoomResults;
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{BodySource, ConfirmPolicy, JsonObject, Override, Verb, verb};

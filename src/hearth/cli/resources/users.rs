@@ -5,10 +5,10 @@ use clap::{Arg, ArgAction, ArgMatches};
 use hearth_rest::handlers as api;
 use hearth_service::explain::{Decision, UserExplanation};
 
-use super::{Resource, csv_import, permissions, personal};
 use crate::cli::arguments::FILE;
 use crate::cli::edit::{self, CurrentEntity, Edit};
 use crate::cli::output::sanitize;
+use crate::cli::resources::{Resource, csv_import, permissions, personal};
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{BodySource, ConfirmPolicy, JsonObject, Override, Verb, verb};
 use crate::cli::{Failure, prompt, request};

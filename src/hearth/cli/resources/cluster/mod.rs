@@ -1,15 +1,27 @@
 //! `hearth cluster`: cluster status and node operations.
 
+mod capacity_table;
+mod drain;
+mod history;
+mod integrity;
+mod next;
+mod node_table;
+mod remove_node;
+mod report;
+mod silences;
+mod status;
+mod status_watch;
+
 use clap::ArgMatches;
 use hearth_rest::bodies::cluster::{Compaction, LeadershipTransfer, NotificationTest};
 use hearth_rest::handlers as api;
 use hearth_service::retention::Deletions;
 
-use super::{Resource, drain, integrity, next, node_table, remove_node, report, status};
 use crate::cli::arguments::{SINCE, UNTIL, YES};
 use crate::cli::confirmation::confirm;
 use crate::cli::output::{Column, sanitize};
 use crate::cli::request::{self, fetch, parse, print_rows};
+use crate::cli::resources::Resource;
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{ConfirmPolicy, Override, Verb, verb};
 use crate::cli::{Failure, Status, refusal};
@@ -41,7 +53,7 @@ static VERBS: &[Verb] = &[
     .ignored(&["?checksum"])
     .columns(status::WORKER_COLUMNS)
     .run(status::workers),
-    super::history::VERB,
+    history::VERB,
     verb(
         "incidents",
         "List current and past incidents, oldest first",
@@ -83,9 +95,9 @@ static VERBS: &[Verb] = &[
     verb("test-notification", "Send a test notification to the recipients that the node has in its configuration", &api::cluster::TEST_NOTIFICATIONS)
     .columns(&[("RECIPIENT", "recipient"), ("ERROR", "error")])
     .run(test_notification),
-    super::silences::ADD,
-    super::silences::LIST,
-    super::silences::END,
+    silences::ADD,
+    silences::LIST,
+    silences::END,
     verb(
         "transfer",
         "Transfer leadership to another voter, which keeps it until it fails, restarts or is drained",
