@@ -2,7 +2,7 @@
 
 use super::{json, text, texts, xml};
 use crate::entities::*;
-use crate::handlers::messaging::affiliations;
+use crate::handlers::affiliations;
 use crate::request::{Reply, Response};
 
 fn body(found: &str) -> Message {
