@@ -14,8 +14,8 @@ const PRESENTATION: [&str; 6] = [
     "migrate/",
 ];
 /// Other code that handles stored values as such: it writes or repairs them, or needs the domain
-/// below the service layer.
-const STORAGE: [&str; 7] = [
+/// or the shared secret below the service layer.
+const STORAGE: [&str; 8] = [
     "cluster/history/mod.rs",
     "cluster/local_node.rs",
     "service/common/property_manager",
@@ -23,6 +23,7 @@ const STORAGE: [&str; 7] = [
     "service/transfer/import/",
     "service/automation/manifest/draft/properties.rs",
     "hearth/node/bootstrap/",
+    "state/apply/credential.rs",
 ];
 
 fn is_in(source: &Source, folders: &[&str]) -> bool {
