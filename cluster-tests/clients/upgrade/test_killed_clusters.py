@@ -4,6 +4,7 @@ import fcntl
 import itertools
 import os
 import pathlib
+import subprocess
 import tempfile
 
 import pytest
@@ -103,3 +104,11 @@ def test_a_minority_is_live_but_serves_nothing_and_says_whom_it_waits_for(cleanu
     paths = ("/system/liveness", "/system/readiness", "/groups?consistency=local")
     assert [requests.get(url + path, timeout=TIMEOUT).status_code for path in paths] == [200, 503, 503]
     node.halt()
+
+
+def test_a_member_with_the_wrong_domain_exits_before_it_can_raise_the_format(cleanup):
+    node = unpacked(cleanup, RELEASED_FORMAT - 1)["leader"]
+    node.command[node.command.index("--domain") + 1] = "unrelated.example"
+
+    started = subprocess.run(node.command, env=node.environment, capture_output=True, text=True, timeout=TIMEOUT, check=False)
+    assert started.returncode != 0 and "belongs to the domain" in started.stderr

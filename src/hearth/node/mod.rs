@@ -398,7 +398,7 @@ async fn open_standalone(
         ));
     }
 
-    let own = local_node(config, &raft, None, &views);
+    let own = local_node(config, &raft, None, &views).await?;
     let group = OpenraftGroup::standalone(raft.clone());
     let cluster = Cluster::new(group, views.clone(), pinned_snapshots, own);
     Ok(OpenedNode {
@@ -413,14 +413,21 @@ async fn open_standalone(
 }
 
 /// How this node describes itself to its cluster.
-fn local_node(
+///
+/// If the store belongs to another domain, this closes it before its format is raised, which cannot be undone.
+async fn local_node(
     config: &Config,
     raft: &hearth_raft::Node,
     address: Option<IpAddr>,
     views: &Views,
-) -> LocalNode {
-    LocalNode {
-        domain: domain::expected(config.domain.as_ref(), &views.load()),
+) -> Result<LocalNode, StartError> {
+    let domain = domain::expected(config.domain.as_ref(), &views.load());
+    if domain.is_err() {
+        let _ = raft.close().await; // the first error is the one to report
+    }
+
+    Ok(LocalNode {
+        domain: domain?,
         certificate_overrides: NodeCertificates::overrides(config),
         config: Some(hearth_cluster::shared_config(config)),
         ..LocalNode::new(
@@ -430,7 +437,7 @@ fn local_node(
             &config.cluster,
             &config.data_dir,
         )
-    }
+    })
 }
 
 /// Creates the service layer on an initialized state, in a format that is served. The cluster's
@@ -445,8 +452,6 @@ async fn create_service(
 ) -> Result<Arc<Service>, StartError> {
     // A clustered node announces itself in the background, from `Cluster::start`.
     if config.cluster.listen.is_none() {
-        // A start with the wrong domain must not raise the format, which cannot be undone.
-        domain::resolve(config.domain.as_ref(), &views.load())?;
         cluster
             .announce_standalone()
             .await

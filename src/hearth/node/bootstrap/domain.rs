@@ -51,10 +51,16 @@ pub(crate) fn resolve(configured: Option<&Domain>, state: &State) -> Result<Doma
 }
 
 /// The domain that this node will serve, unless it has yet to learn it from its cluster.
-pub(crate) fn expected(configured: Option<&Domain>, state: &State) -> Option<Domain> {
+///
+/// # Errors
+/// See [`resolve`].
+pub(crate) fn expected(
+    configured: Option<&Domain>,
+    state: &State,
+) -> Result<Option<Domain>, StartError> {
     match is_initialized(state) {
-        true => resolve(configured, state).ok(),
-        false => configured.cloned(),
+        true => resolve(configured, state).map(Some),
+        false => Ok(configured.cloned()),
     }
 }
 

@@ -168,7 +168,7 @@ pub(crate) async fn open(
     }
 
     let address = dialer.address(&advertise).await;
-    let mut own = local_node(config, &node, address, &views);
+    let mut own = local_node(config, &node, address, &views).await?;
     if saved.is_none() && node.identity().node_id == hearth_raft::BOOTSTRAP_NODE_ID {
         own.founding_members = config.cluster.bootstrap_expect;
     }
