@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use hearth_actors::{FrozenState, Replica};
+use hearth_state::Table;
 use hearth_state::tables::{Loss, RequiredKeys};
 use hearth_store::checked::CheckedTables;
 use hearth_store::segments::Damage;
@@ -34,13 +35,19 @@ pub(crate) fn accept(dir: &Path, damage: &[Damage]) -> io::Result<()> {
     write(dir, ACCEPTED, damage)
 }
 
-/// Has a stopped node check these records when it starts.
+/// Has a restored node check these records when it starts, and the change feed, which no backup has. A read that
+/// found only a part of that gap would take it for damage.
 ///
 /// # Errors
 /// The directory is in use, or the disk failed.
 pub fn suspect_at_start(dir: &Path, damage: &[Damage]) -> Result<(), OpenError> {
     let _lock = lock(dir)?;
-    write(dir, UNREPAIRED, damage).map_err(|error| OpenError::disk(dir, error))
+
+    let feed = Damage {
+        space: keyspace_of(Table::Changes),
+        keys: 0..u64::MAX,
+    };
+    write(dir, UNREPAIRED, &[damage, &[feed]].concat()).map_err(|error| OpenError::disk(dir, error))
 }
 
 /// The tables, checked against the replica's state.

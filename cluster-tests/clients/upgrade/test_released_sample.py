@@ -91,5 +91,7 @@ def test_the_sample_gives_the_answers_of_its_release(source):
         download = https(node, "GET", f"https://{DOMAIN}{file}")
         assert download.status == 200
         assert hashlib.sha256(download.data).hexdigest() == FILE_SHA256
+        # The node has settled that no backup has the change feed, so no later read takes that for damage.
+        assert load is open_store or any("as after a restore; they expire" in line for line in node.log)
     finally:
         assert node.stop() == 0, "".join(node.log)
