@@ -106,7 +106,7 @@ impl MajorityLease {
         });
 
         match (changed, is_valid) {
-            (true, true) => tracing::info!("in contact with a majority: serving requests"),
+            (true, true) => tracing::info!("in contact with a majority"),
             (true, false) => {
                 tracing::warn!("no contact with a majority: answering requests with 503")
             }

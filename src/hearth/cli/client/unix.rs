@@ -35,7 +35,8 @@ impl<In: Transport> Connector<In> for UnixConnector {
 fn explained(error: io::Error) -> io::Error {
     match error.kind() {
         kind @ (io::ErrorKind::NotFound | io::ErrorKind::ConnectionRefused) => {
-            io::Error::new(kind, "no node is running in this data directory")
+            let message = "no node is running in this data directory, or it is still starting and its log says what it waits for";
+            io::Error::new(kind, message)
         }
         _ => error,
     }
