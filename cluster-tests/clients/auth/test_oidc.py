@@ -219,7 +219,7 @@ def test_a_later_role_needs_a_confirmation_which_the_page_explains(nodes, provid
     page = browser.log_in(subject)
     assert_unconfirmed(browser, page)
     assert_refused(browser.confirm(app_password), "the password is wrong")
-    later = node.api("POST", "/users/uma/logins", own=True, json={"name": "Tablet"}).json()["token"]
+    later = node.api("POST", "/users/uma/logins", own=True, json={"name": "Tablet"}).json()["password"]
     assert_refused(browser.confirm(later), "cannot confirm a binding")
 
     program, *arguments = shlex.split(html.unescape(re.search('id="command">([^<]+)<', page.text)[1]))
