@@ -64,6 +64,7 @@ def test_a_log_that_spans_the_upgrade_is_replayed(cleanup, tmp_path):
     assert ([period["bases"] for period in report["periods"]], report["gaps"], report["problems"]) == ([2], [], [])
 
 
+@pytest.mark.smoke
 def test_an_archive_of_format_6_is_continued_after_the_upgrade(cleanup, tmp_path):
     """Its files are not linked, unlike those that follow."""
     sample = open_sample(cleanup, "6/continuous-backup")

@@ -27,7 +27,8 @@ def cases():
     """Every combination. Each format has one that is not slow, and together those have each role with each source."""
     for store_format, dead, source in itertools.product(FORMATS, killed.ROLES, SOURCES):
         is_regular = (dead, source) == (killed.ROLES[store_format % 3], SOURCES[store_format % 2])
-        yield pytest.param(store_format, dead, source, marks=() if is_regular else pytest.mark.slow)
+        regular = pytest.mark.smoke if store_format == RELEASED_FORMAT - 1 else ()
+        yield pytest.param(store_format, dead, source, marks=regular if is_regular else pytest.mark.slow)
 
 
 def unpacked(cleanup, store_format):
