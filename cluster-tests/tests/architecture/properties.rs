@@ -13,9 +13,9 @@ const PRESENTATION: [&str; 6] = [
     "console/",
     "migrate/",
 ];
-/// Other code that handles stored values as such: it writes or repairs them, or needs the domain
-/// or the shared secret below the service layer.
-const STORAGE: [&str; 8] = [
+/// Other code that handles stored values as such: it writes or repairs them, or needs one
+/// below the service layer.
+const STORAGE: [&str; 9] = [
     "cluster/history/mod.rs",
     "cluster/local_node.rs",
     "service/common/property_manager",
@@ -24,6 +24,7 @@ const STORAGE: [&str; 8] = [
     "service/automation/manifest/draft/properties.rs",
     "hearth/node/bootstrap/",
     "state/apply/credential.rs",
+    "state/collections/nodes/retention.rs",
 ];
 
 fn is_in(source: &Source, folders: &[&str]) -> bool {
